@@ -158,10 +158,7 @@ impl RestoreArguments {
         let planned = recovery.contents();
         self.print(&planned)?;
         self.print(format_args!("Lost: what happened after {}, and the feed.", time(planned.time_us)))?;
-        self.print(
-            "Also lost: emergency stops and overrides on site that began after the latest backup. Meters that were \
-             declared personal, and labels that were removed, after the restored time are as they were before.",
-        )?;
+        self.print("Also lost: emergency stops and overrides on site that began after the latest backup.")?;
         let notes = recovery.notes();
         notes.iter().try_for_each(|note| self.print(note))?;
         let filled = if self.dry_run { Vec::new() } else { self.fill(&mut recovery, cleans, &ports).await? };

@@ -31,7 +31,7 @@ pub use permission::Permission;
 pub use policy::{ChangeError, Refusal};
 pub use restore::LaterPolicy;
 pub use role::Role;
-pub use scope::{ORDER_KIND, Target, is_about_devices};
+pub use scope::{ORDER_KIND, Target, copied_label, is_about_devices};
 pub use sessions::{Login, NewSession, PERSON_SESSIONS_MAX, SESSIONS_MAX, UNBOUND_GROUPS_MAX};
 pub use subject::{CERTIFICATES, Subject, SubjectError};
 pub use vendor::{VENDOR_HOLD_DEFAULT, VENDOR_HOLD_MAX};

@@ -2,6 +2,7 @@
 
 use kvarter_conventions::is_about_people;
 
+use crate::scope::follows_devices;
 use crate::{Binding, Grant, Permission, Policy, Rights, Role, Scope, Target};
 
 /// The roles that cover devices about people only if their grant says so. The others exist to handle personal data or
@@ -39,7 +40,8 @@ impl Grant {
 
     /// Whether it omits a device that `scope` can contain.
     pub(crate) fn omits_part_of(&self, scope: &Scope) -> bool {
-        let is_within = |kind: &String| scope.kinds.is_empty() || scope.kinds.contains(kind);
+        let has_any_kind = scope.kinds.is_empty() || scope.kinds.iter().any(|kind| follows_devices(kind));
+        let is_within = |kind: &String| has_any_kind || scope.kinds.contains(kind);
         is_about_people(self.personal_kinds.iter().any(is_within), &scope.labels)
     }
 }
@@ -92,6 +94,20 @@ mod tests {
             }
         }
         assert_eq!(rights(Role::VENDOR, false).hold_max(house), None);
+    }
+
+    #[test]
+    fn a_work_order_about_a_personal_device_is_seen_by_a_crew_but_not_by_a_plain_reader() {
+        let of_house = BTreeMap::from([("about_kind".to_owned(), METER.to_owned())]);
+        let mut of_school = of_house.clone();
+        of_school.insert("of_not_personal".to_owned(), "schools".to_owned());
+        let sees = |role, is_covered| {
+            let order = |labels| Target { name: "quay/cooling", kind: "work_order", labels };
+            [&of_house, &of_school].map(|labels| rights(role, is_covered).only(Read).allows(Read, order(labels)))
+        };
+        assert_eq!(sees("reader", false), [false, true]);
+        assert_eq!(sees("reader", true), [true, true]);
+        assert_eq!(sees("crew", false), [true, true]);
     }
 
     #[test]

@@ -1,6 +1,7 @@
 //! What one caller may do: the sum of its bindings.
 
-use crate::{Binding, Grant, Permission, Rights, Role, Scope, Target, is_about_devices};
+use crate::scope::follows_devices;
+use crate::{Binding, Grant, Permission, Rights, Role, Scope, Target};
 
 static UNRESTRICTED: Rights = Rights { grants: Vec::new(), is_unrestricted: true, gateway_client: String::new() };
 
@@ -145,8 +146,12 @@ impl Binding {
             let scope = scope.with_kinds(kinds)?;
             let mut personal_kinds = self.personal_kinds.clone();
             // The scope `--kind alarm` contains the alarms about devices of every kind.
-            if !scope.kinds.is_empty() && !scope.kinds.iter().any(|kind| is_about_devices(kind)) {
+            if !scope.kinds.is_empty() && !scope.kinds.iter().any(|kind| follows_devices(kind)) {
                 personal_kinds.retain(|kind| scope.kinds.contains(kind));
+            }
+            // A crew must see the work that it is to do in a household.
+            if permissions & Permission::ReadPersonal.bit() != 0 {
+                personal_kinds.clear();
             }
             Some(Grant { permissions, scope: Some(scope), hold_max_s, personal_kinds })
         })

@@ -40,7 +40,7 @@ impl Role {
         Self {
             name: "crew",
             purpose: "people who do the work in the street",
-            parts: &[(&[Read], &[]), (&[ReadPersonal, EditRecords], &["job", "tour", "work_order"])],
+            parts: &[(&[Read], &[]), (&[Read, ReadPersonal, EditRecords], &["job", "tour", "work_order"])],
         },
         Self {
             name: "engineer",

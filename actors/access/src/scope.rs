@@ -16,12 +16,23 @@ const ALARM_LABEL_PREFIX: &str = "of_";
 const ALARM: &str = "alarm";
 /// The kind of the records of orders. They have the same labels as alarms.
 pub const ORDER_KIND: &str = "bulk_order";
+const WORK_ORDER: &str = "work_order";
 
 static WHOLE_CITY: Scope = Scope { districts: Vec::new(), kinds: Vec::new(), labels: BTreeMap::new() };
 
 /// Whether the twins of `kind` have the [`Target::alarm_labels`] of their devices.
 pub fn is_about_devices(kind: &str) -> bool {
     kind == ALARM || kind == ORDER_KIND
+}
+
+/// Whether the twins of `kind` are about people if their devices are.
+pub(crate) fn follows_devices(kind: &str) -> bool {
+    is_about_devices(kind) || kind == WORK_ORDER
+}
+
+/// The key under which a record has its devices' label `key`.
+pub fn copied_label(key: &str) -> String {
+    format!("{ALARM_LABEL_PREFIX}{key}")
 }
 
 /// What decides whether a scope contains a twin.
@@ -40,7 +51,7 @@ impl<'a> Target<'a> {
 
     /// The labels that put an alarm about this twin alone into every scope that contains the twin.
     pub fn alarm_labels(self) -> BTreeMap<String, String> {
-        let own = self.labels.iter().map(|(key, value)| (format!("{ALARM_LABEL_PREFIX}{key}"), value.clone()));
+        let own = self.labels.iter().map(|(key, value)| (copied_label(key), value.clone()));
         let about = [(ALARM_DISTRICT, district_of_short(self.name)), (ALARM_KIND, self.kind)];
         own.chain(about.map(|(key, value)| (key.to_owned(), value.to_owned()))).collect()
     }
@@ -75,13 +86,15 @@ impl<'a> Target<'a> {
         self.kind == kind || self.is_about_devices() && self.labels.get(ALARM_KIND).is_some_and(|about| about == kind)
     }
 
-    /// Whether it is a device of one of `personal_kinds` that counts as personal, or an alarm about such devices.
+    /// Whether it is a twin of one of `personal_kinds` that counts as personal, or an alarm, order or work order about such
+    /// devices.
     pub(crate) fn is_about_people(self, personal_kinds: &[String]) -> bool {
-        let has_personal_kind = personal_kinds.iter().any(|kind| self.has_kind(kind));
-        if has_personal_kind && self.is_about_devices() {
-            return !self.labels.contains_key(&format!("{ALARM_LABEL_PREFIX}{NOT_PERSONAL_LABEL}"));
+        let is_personal = |kind: &str| personal_kinds.iter().any(|personal| personal == kind);
+        if follows_devices(self.kind) {
+            return self.labels.get(ALARM_KIND).is_some_and(|kind| is_personal(kind))
+                && !self.labels.contains_key(&copied_label(NOT_PERSONAL_LABEL));
         }
-        is_about_people(has_personal_kind, self.labels)
+        is_about_people(is_personal(self.kind), self.labels)
     }
 
     /// An alarm has the labels of its devices.

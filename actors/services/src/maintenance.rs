@@ -24,12 +24,11 @@ use kvarter_control::kinds::{self, Battery, Luminaire, Solar, battery, luminaire
 use kvarter_control::{
     Attribute, AttributeKey, Correction, Kind, Reading, Scope, Service, Text, Twin, first_of, median, record_name,
 };
-use kvarter_conventions::Point;
 use kvarter_conventions::time::DAY_H;
 use prost::Message;
 
 use crate::delay::{self, Delay, hour_of};
-use crate::work_orders::{closed_as, name_new_order, order_work_at, withdraw_work};
+use crate::work_orders::{Subject, closed_as, name_new_order, order_work_on, withdraw_work};
 use generation::Generation;
 use health::{Finding, Health, KEPT_DAYS, day_of, has_ended};
 use inverters::INVERTERS_MIN;
@@ -75,8 +74,7 @@ struct Survey<'a> {
 }
 
 struct Drifting<'a> {
-    name: &'a str,
-    place: Option<Point>,
+    device: Subject<'a>,
     finding: Finding,
 }
 
@@ -265,7 +263,7 @@ impl<'a> Survey<'a> {
                 if finding.is_some() {
                     health.order.clone_from(&order);
                 }
-                let drifting = finding.map(|finding| Drifting { name: twin.name(), place: twin.place(), finding });
+                let drifting = finding.map(|finding| Drifting { device: Subject::of(twin), finding });
                 self.drifting.entry(order).or_default().extend(drifting);
             }
             if health != *scope.item(twin).unwrap_or(&Health::default()) {
@@ -310,10 +308,10 @@ fn keep_order(scope: &mut Scope<'_, Maintenance>, order: &str, mut drifting: Vec
     drifting.sort_by(|one, other| one.finding.days_left.total_cmp(&other.finding.days_left));
     let Some(first) = drifting.first() else { return withdraw_work(scope, order) };
     if first.finding.days_left < ORDER_DAYS {
-        let describe = |device: &Drifting<'_>| text::finding(device.name, &device.finding.text);
+        let describe = |it: &Drifting<'_>| text::finding(it.device.name, &it.finding.text);
         let devices: Vec<String> = drifting.iter().map(describe).collect();
         let task = text::worn(first_of(&devices, DEVICES_NAMED));
-        order_work_at(scope, order, first.name, first.place, &task);
+        order_work_on(scope, order, first.device, &task);
     }
 }
 

@@ -2,8 +2,38 @@
 
 use kvarter_control::kinds::WorkOrder;
 use kvarter_control::kinds::work_order::{self, Status};
-use kvarter_control::{Attribute, Kind, Reach, Scope, Service, Twin, record_name};
-use kvarter_conventions::Point;
+use kvarter_control::{Attribute, Kind, Reach, Scope, Service, Twin, Value, record_name};
+use kvarter_conventions::{NOT_PERSONAL_LABEL, Point};
+
+/// The labels by which roles tell whether a work order is about a personal device, as they do for alarms.
+const KIND_LABEL: &str = "about_kind";
+const GROUP_LABEL: &str = "of_not_personal";
+
+/// What a work order stores about its device.
+#[derive(Clone, Copy)]
+pub(crate) struct Subject<'a> {
+    pub(crate) name: &'a str,
+    place: Option<Point>,
+    kind: &'static str,
+    /// The device's group, if an admin has declared it not personal.
+    group: Option<&'a str>,
+}
+
+impl<'a> Subject<'a> {
+    pub(crate) fn of<K: Kind>(device: Twin<'a, K>) -> Self {
+        Self { name: device.name(), place: device.place(), kind: K::NAME, group: device.label(NOT_PERSONAL_LABEL) }
+    }
+
+    /// Keeps the work order `name` with this `content`. The labels that people have given it stay.
+    fn keep_order<S: Service>(self, scope: &mut Scope<'_, S>, name: &str, content: &[(&'static str, Value)]) {
+        let mut labels = scope.find::<WorkOrder>(name).map(|order| order.labels().clone()).unwrap_or_default();
+        labels.insert(KIND_LABEL.to_owned(), self.kind.to_owned());
+        labels.remove(GROUP_LABEL);
+        labels.extend(self.group.map(|group| (GROUP_LABEL.to_owned(), group.to_owned())));
+        scope.keep_record::<WorkOrder>(name, self.place, content);
+        scope.label_record::<WorkOrder>(name, labels);
+    }
+}
 
 /// `Done` or `Dismissed` if a person has closed the work order `name`. A person's withdrawal counts as a dismissal.
 pub(crate) fn closed_as<S: Service>(scope: &Scope<'_, S>, name: &str) -> Option<Status> {
@@ -38,20 +68,17 @@ pub(crate) fn name_new_order<S: Service>(scope: &Scope<'_, S>, name: &str) -> St
 pub(crate) fn order_work<S: Service, K: Kind>(scope: &mut Scope<'_, S>, name: &str, device: Twin<'_, K>, task: &str) {
     // The records of a city's service are in another district than its devices.
     let reference = if S::REACH == Reach::City { device.full_name() } else { device.name() };
-    order_work_at(scope, name, reference, device.place(), task);
+    order_work_on(scope, name, Subject { name: reference, ..Subject::of(device) }, task);
 }
 
-/// The same for a device of which only the name and the location are at hand.
-pub(crate) fn order_work_at<S: Service>(
-    scope: &mut Scope<'_, S>,
-    name: &str,
-    device: &str,
-    place: Option<Point>,
-    task: &str,
-) {
-    let content =
-        [work_order::STATUS.with(Status::Open), work_order::DESCRIPTION.with(task), work_order::DEVICE.with(device)];
-    scope.keep_record::<WorkOrder>(name, place, &content);
+/// The same for a device whose twin is no longer at hand.
+pub(crate) fn order_work_on<S: Service>(scope: &mut Scope<'_, S>, name: &str, device: Subject<'_>, task: &str) {
+    let content = [
+        work_order::STATUS.with(Status::Open),
+        work_order::DESCRIPTION.with(task),
+        work_order::DEVICE.with(device.name),
+    ];
+    device.keep_order(scope, name, &content);
 }
 
 /// Withdraws the work order `name`, if there is one. It stays open while its device is out of service, since the
@@ -83,7 +110,7 @@ pub(crate) fn order_work_with_loss<S: Service, K: Kind>(
     if scope.has_attribute(loss_attribute.key) {
         content.extend(loss.map(|loss| loss_attribute.with(loss)));
     }
-    scope.keep_record::<WorkOrder>(name, device.place(), &content);
+    Subject::of(device).keep_order(scope, name, &content);
     if let (None, Some(order)) = (loss, scope.find::<WorkOrder>(name)) {
         scope.unset(order, loss_attribute);
     }

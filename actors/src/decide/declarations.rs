@@ -35,27 +35,24 @@ impl Decider<'_> {
         }
     }
 
-    /// Adds the label to each registration that leaves it out, since gateways and lists do not know of it. An empty
-    /// value removes it on purpose.
+    /// Adds the label to each registration that leaves it out, since gateways and lists do not know of it.
     pub(super) fn with_kept_declarations<'r>(&self, mut request: Cow<'r, RegisterDevices>) -> Cow<'r, RegisterDevices> {
         for index in 0..request.devices.len() {
             let device = &request.devices[index];
             let stored = self.scratch.device_named(&device.name).and_then(|twin| twin.labels().get(NOT_PERSONAL_LABEL));
-            match (device.labels.get(NOT_PERSONAL_LABEL), stored) {
-                (Some(given), _) if given.is_empty() => {
-                    request.to_mut().devices[index].labels.remove(NOT_PERSONAL_LABEL);
-                }
-                (None, Some(group)) => {
-                    request.to_mut().devices[index].labels.insert(NOT_PERSONAL_LABEL.to_owned(), group.clone());
-                }
-                _ => {}
+            if let (None, Some(group)) = (device.labels.get(NOT_PERSONAL_LABEL), stored) {
+                request.to_mut().devices[index].labels.insert(NOT_PERSONAL_LABEL.to_owned(), group.clone());
             }
         }
         request
     }
 
     /// Refuses a declaration while a node of an earlier release could lead the shard, and let anybody change it.
+    /// Only `erasure/declarations.rs` ends a declaration, since that removes its copies too.
     pub(super) fn check_declaration(&self, device: &DeviceRegistration) -> Result<(), String> {
+        if device.labels.get(NOT_PERSONAL_LABEL).is_some_and(String::is_empty) {
+            return Err(format!("to remove the label `{NOT_PERSONAL_LABEL}`, run `kvarter twin declare personal`"));
+        }
         let known = self.scratch.device_named(&device.name);
         if device.changes_declaration(known) && !self.catalog.knows(SAFE_DEFAULTS_VERSION) {
             return Err(self.catalog.refusal("devices that are declared not personal", SAFE_DEFAULTS_VERSION));

@@ -6,6 +6,7 @@
 //!
 //! A dry run of the same search answers what is stored about a person, so that answer and an erasure cannot differ.
 
+mod declarations;
 mod descriptions;
 mod duties;
 mod labels;
@@ -126,6 +127,7 @@ impl Decider<'_> {
         let receivers = search.find_duties();
         let (mut found, mut mentions) = search.finish(&request.text);
         found.extend(labels::find(&self.scratch, request));
+        found.extend(declarations::find(&self.scratch, self.catalog, &request.past));
         let descriptions::Matches { removable: mut notes, needed } =
             descriptions::find(&self.scratch, self.catalog, request);
         mentions.extend(needed);

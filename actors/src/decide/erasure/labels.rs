@@ -32,7 +32,7 @@ pub(super) fn find(state: &ShardState, request: &EraseValues) -> Vec<Finding> {
     found
 }
 
-fn finding(label: LabelErased, text: &str) -> Finding {
+pub(super) fn finding(label: LabelErased, text: &str) -> Finding {
     let value = ErasedValue {
         name: label.name.clone(),
         attribute: attribute(&label.key),

@@ -38,3 +38,26 @@ fn a_label_from_before_the_end_of_the_upgrade_is_removed_and_a_later_declaration
     shard.commit(|decider| decider.guard_declarations());
     assert_eq!(count_labels(&shard), 1);
 }
+
+#[test]
+fn a_device_that_is_declared_personal_loses_the_label_and_its_copies_even_if_it_is_retired() {
+    let mut shard = Shard::new();
+    shard.commit(|decider| decider.assign_ids());
+    shard.register(["a/home", "a/gone", "a/school"].map(declared));
+    let orders = ["home", "school"].map(|meter| message::DeviceRegistration {
+        properties: [("device".to_owned(), crate::Value::from(meter).to_message())].into(),
+        ..labelled(&format!("a/leak-{meter}"), "work_order", "of_not_personal", "schools")
+    });
+    shard.register(orders);
+    let past = ["a/home", "a/gone"].map(|name| {
+        let id = kvarter_conventions::DeviceId::to_message(shard.state.device_named(name).unwrap().id());
+        let personal_device = Some(message::PersonalDevice { id, names: vec![name.to_owned()] });
+        message::PastErasure { personal_device, ..Default::default() }
+    });
+    shard.ask(retire("a/gone"));
+
+    shard.ask(Request::EraseValues(message::EraseValues { past: past.into(), ..Default::default() }));
+    assert_eq!(count_labels(&shard), 1);
+    let is_labelled = |name| !shard.state.device_named(name).unwrap().labels().is_empty();
+    assert_eq!(["a/school", "a/leak-school", "a/leak-home"].map(is_labelled), [true, true, false]);
+}

@@ -3,10 +3,10 @@
 use super::Client;
 use crate::error::ApiError;
 use crate::v1::{
-    AccessExplanation, AddCredentialRequest, Caller, Credential, DisclosePersonalDataRequest, Disclosure,
-    ErasePersonalDataRequest, Erasure, ExplainAccessRequest, GetCallerRequest, GetPersonRequest, GrantRoleRequest,
-    ListBindingsRequest, ListCredentialsRequest, ListCredentialsResponse, Person, RevokeCredentialsRequest,
-    RevokeCredentialsResponse, RevokeRoleRequest, RevokeRoleResponse, RoleBinding,
+    AccessExplanation, AddCredentialRequest, Caller, Credential, DeclarePersonalRequest, DisclosePersonalDataRequest,
+    Disclosure, ErasePersonalDataRequest, Erasure, ExplainAccessRequest, GetCallerRequest, GetPersonRequest,
+    GrantRoleRequest, ListBindingsRequest, ListCredentialsRequest, ListCredentialsResponse, Person,
+    RevokeCredentialsRequest, RevokeCredentialsResponse, RevokeRoleRequest, RevokeRoleResponse, RoleBinding,
 };
 
 impl Client {
@@ -64,6 +64,12 @@ impl Client {
     /// The same, with all options.
     pub async fn erase(&self, request: ErasePersonalDataRequest) -> Result<Erasure, ApiError> {
         self.call(None, request).await
+    }
+
+    /// Makes at most 1,000 devices personal again, also retired ones. Returns how many were not personal before.
+    pub async fn declare_personal(&self, devices: &[crate::DeviceName]) -> Result<u32, ApiError> {
+        let request = DeclarePersonalRequest { devices: devices.iter().map(ToString::to_string).collect() };
+        Ok(self.call(None, request).await?.changed_count)
     }
 
     /// Gets what is stored about the person with this address or name. The audit log records the call.

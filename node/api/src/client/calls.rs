@@ -175,6 +175,7 @@ calls! {
         add_credential(AddCredentialRequest) -> v1::Credential: IdempotentWrite,
         revoke_credentials(RevokeCredentialsRequest) -> v1::RevokeCredentialsResponse: IdempotentWrite,
         erase_personal_data(ErasePersonalDataRequest) -> v1::Erasure: LongWrite,
+        declare_personal(DeclarePersonalRequest) -> v1::DeclarePersonalResponse: LongWrite,
         disclose_personal_data(DisclosePersonalDataRequest) -> v1::Disclosure: Search,
     }
     audit_service_client::AuditServiceClient {

@@ -303,7 +303,7 @@ impl Description {
         let twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
         let Device { name, kind, location, mut labels, .. } = twin.device.unwrap_or_default();
         labels.retain(|name, _| !self.labels.contains_key(name));
-        // The cluster keeps `not_personal`, and the `tag` of a bound device, unless the registration has an empty value.
+        // The cluster keeps `not_personal`, and the `tag` of a bound device, if the registration leaves them out.
         let is_sent = |name: &str, value: &str| {
             !value.is_empty() || name == NOT_PERSONAL_LABEL || (name == TAG_LABEL && twin.binding.is_some())
         };

@@ -13,6 +13,8 @@ use serde_json::json;
 
 use crate::query::Query;
 
+const DEVICES_PER_REQUEST: usize = 1_000;
+
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]
 enum Decision {
     NotPersonal,
@@ -32,7 +34,7 @@ sets and publishers select such devices by their group.")]
 pub(crate) struct Declaration {
     /// What the devices are
     decision: Decision,
-    /// DISTRICT/DEVICE. A list, or a filter such as --label, can replace them
+    /// DISTRICT/DEVICE. A list, or a filter such as --label, can replace them. A retired device can only be named
     #[arg(value_name = "DEVICE", value_parser = crate::device_name::parse)]
     names: Vec<DeviceName>,
     /// A file with one DISTRICT/DEVICE on each line
@@ -50,18 +52,43 @@ pub(crate) struct Declaration {
 
 impl Declaration {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
-        let is_personal = self.decision == Decision::Personal;
-        ensure!(!is_personal || self.group.is_none(), "only devices that are not personal have a --group");
+        let names = self.names()?;
+        match self.decision {
+            Decision::Personal => self.declare_personal(names, client, output).await,
+            Decision::NotPersonal => self.declare_not_personal(&names, client, output).await,
+        }
+    }
+
+    async fn declare_personal(
+        &self,
+        mut names: Vec<DeviceName>,
+        client: &Client,
+        output: Output,
+    ) -> anyhow::Result<()> {
+        ensure!(self.group.is_none(), "only devices that are not personal have a --group");
+        if names.is_empty() {
+            let devices = self.devices(&[], client).await?;
+            names = devices.iter().map(|device| device.name.parse()).collect::<Result<_, _>>()?;
+        }
+        let mut changed = 0;
+        for some in names.chunks(DEVICES_PER_REQUEST) {
+            changed += client.declare_personal(some).await? as usize;
+        }
+        report(output, changed, names.len(), None)
+    }
+
+    async fn declare_not_personal(&self, names: &[DeviceName], client: &Client, output: Output) -> anyhow::Result<()> {
         let new_group = || time::of(client.clock()).strftime("%Y%m%d-%H%M%S%.3f").to_string();
-        let group = if is_personal { String::new() } else { self.group.clone().unwrap_or_else(new_group) };
-        let mut devices = self.devices(client).await?;
+        let group = self.group.clone().unwrap_or_else(new_group);
+        let mut devices = self.devices(names, client).await?;
         let selected = devices.len();
         devices.retain(|device| match device.labels.get(NOT_PERSONAL_LABEL) {
-            Some(present) => is_personal || self.group.as_ref().is_some_and(|wanted| wanted != present),
-            None => !is_personal,
+            Some(present) => self.group.as_ref().is_some_and(|wanted| wanted != present),
+            None => true,
         });
-        let count = counted(devices.len(), "device");
-        if !(is_personal || self.yes || self.query.is_all() || devices.is_empty()) {
+        let changed = devices.len();
+        if !(self.yes || self.query.is_all() || devices.is_empty()) {
+            let count = counted(changed, "device");
             let first: Vec<_> = devices.iter().take(5).map(|device| short(&device.name)).collect();
             let question =
                 format!("Every reader will see the past of {count}, such as {}. Continue?", first.join(", "));
@@ -69,24 +96,15 @@ impl Declaration {
             ensure!(output::is_confirmed(question, advice)?, "nothing was changed");
         }
         let declared = |Device { name, kind, location, mut labels, .. }: Device| {
-            // An empty value removes the label.
             labels.insert(NOT_PERSONAL_LABEL.to_owned(), group.clone());
             Device { name, kind, location, labels, ..Device::default() }
         };
-        let changed = devices.len();
         client.register_all(devices.into_iter().map(declared).collect()).await??;
-        let unchanged = selected - changed;
-        let text = match self.decision {
-            _ if changed == 0 => format!("nothing has changed for {}", counted(unchanged, "device")),
-            Decision::Personal => format!("personal again: {count}"),
-            Decision::NotPersonal => format!("not personal, in the group {group}: {count}"),
-        };
-        let group = (changed > 0 && !is_personal).then_some(&group);
-        Ok(output.print(&json!({ "changed": changed, "unchanged": unchanged, "group": group }), text)?)
+        report(output, changed, selected, Some(&group))
     }
 
-    /// The selected devices whose kinds are about people.
-    async fn devices(&self, client: &Client) -> anyhow::Result<Vec<Device>> {
+    /// The devices that are named, or none if a filter selects them.
+    fn names(&self) -> anyhow::Result<Vec<DeviceName>> {
         let mut names = BTreeSet::from_iter(self.names.iter().cloned());
         if let Some(path) = &self.list {
             for line in text_file::read(path)?.lines().map(str::trim).filter(|line| !line.is_empty()) {
@@ -94,16 +112,21 @@ impl Declaration {
             }
         }
         ensure!(names.is_empty() != self.query.is_all(), "name either devices, or a filter such as --label");
+        Ok(Vec::from_iter(names))
+    }
+
+    /// Those of the registered devices with these `names`, or else of the filter, whose kinds are about people.
+    async fn devices(&self, names: &[DeviceName], client: &Client) -> anyhow::Result<Vec<Device>> {
         let mut devices = Vec::new();
         if names.is_empty() {
             let mut pages = client.twins(self.query.selection(client).await?);
             while let Some(page) = pages.next().await? {
                 devices.extend(page.into_iter().filter_map(|twin| twin.device));
             }
+            ensure!(!devices.is_empty(), "the filter selects no device: try it with `kvarter twin list`");
         } else {
-            let names = Vec::from_iter(names);
-            let twins = client.twins_following(&names).await?;
-            for name in &names {
+            let twins = client.twins_following(names).await?;
+            for name in names {
                 let twin = twins.get(name).with_context(|| format!("there is no device `{}`", name.short()))?;
                 devices.extend(twin.device.clone());
             }
@@ -114,4 +137,17 @@ impl Declaration {
         ensure!(!devices.is_empty(), "no selected device has a kind about people: see `kvarter twin list`");
         Ok(devices)
     }
+}
+
+/// Prints the result. `group` is that of devices that were declared not personal.
+fn report(output: Output, changed: usize, selected: usize, group: Option<&str>) -> anyhow::Result<()> {
+    let unchanged = selected - changed;
+    let count = counted(changed, "device");
+    let text = match group {
+        _ if changed == 0 => format!("nothing has changed for {}", counted(unchanged, "device")),
+        None => format!("personal again: {count}"),
+        Some(group) => format!("not personal, in the group {group}: {count}"),
+    };
+    let group = group.filter(|_| changed > 0);
+    Ok(output.print(&json!({ "changed": changed, "unchanged": unchanged, "group": group }), text)?)
 }

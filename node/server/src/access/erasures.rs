@@ -23,10 +23,11 @@ pub(crate) const DOCUMENT: &str = "access/erasures";
 /// a digest could be used to confirm a guessed address.
 const KEPT_US: i64 = 90 * DAY_US;
 /// Limits on the length of the list of past erasures of personal data, which is rewritten in full for every erasure. An
-/// entry has either the digest of an erased text, or the name of a record whose texts were cleared. Visitors of the
-/// citizen portal can cause entries of the second type, so separate limits keep them from pushing out the digests.
+/// entry has the digest of an erased text, the name of a record whose texts were cleared, or a device that was declared
+/// personal. Visitors of the citizen portal can cause entries of the second type, so each type has its own limit.
 const DIGESTS_MAX: usize = 1_000;
 const RECORDS_MAX: usize = 5_000;
+const DEVICES_MAX: usize = 5_000;
 /// Maximum number of past erasures that one request asks a shard to repeat. It is small because, for each erased text,
 /// the shard hashes all its personal values to compare them with that text's digest.
 const REQUEST_ERASURES_MAX: usize = 20;
@@ -72,9 +73,15 @@ impl Erasures {
         if self.repeat_after_us.is_some() {
             return;
         }
-        let (mut digests_left, mut records_left) = (DIGESTS_MAX, RECORDS_MAX);
+        let mut digests_left = DIGESTS_MAX;
+        let mut records_left = RECORDS_MAX;
+        let mut devices_left = DEVICES_MAX;
         for entry in std::mem::take(&mut self.entries).into_iter().rev() {
-            let left = if entry.digest.is_empty() { &mut records_left } else { &mut digests_left };
+            let left = match entry.personal_device {
+                Some(_) => &mut devices_left,
+                None if entry.digest.is_empty() => &mut records_left,
+                None => &mut digests_left,
+            };
             if *left > 0 && now_us - entry.time_us <= KEPT_US {
                 *left -= 1;
                 self.entries.push(entry);

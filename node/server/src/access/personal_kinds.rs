@@ -7,6 +7,9 @@ use kvarter_actors::{Catalog, Class, SETTINGS_OMIT_PEOPLE};
 use kvarter_cluster::MetaView;
 use parking_lot::Mutex;
 
+/// The record of a delivered file quotes its rows, which may be those of households.
+const FILE_DELIVERY: &str = "file_delivery";
+
 /// The catalog that was read last, so that only changed kinds are decoded again.
 #[derive(Default)]
 pub(super) struct PersonalKinds(Mutex<Option<Catalog>>);
@@ -27,6 +30,7 @@ impl PersonalKinds {
             *catalog = updated;
         }
         let kinds = catalog.kinds().filter(|kind| kind.class == Class::Device && kind.is_about_people());
-        policy.with_personal_kinds(&Vec::from_iter(kinds.map(|kind| kind.name.clone())))
+        let kinds = kinds.map(|kind| kind.name.clone()).chain([FILE_DELIVERY.to_owned()]);
+        policy.with_personal_kinds(&Vec::from_iter(kinds))
     }
 }

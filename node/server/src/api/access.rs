@@ -3,6 +3,7 @@
 
 mod conversion;
 mod credentials;
+mod declarations;
 mod disclosure;
 mod erasure;
 mod explanation;
@@ -142,6 +143,14 @@ impl AccessService for AccessControl {
     ) -> Result<Response<v1::Erasure>, Status> {
         let (caller, request) = Caller::of(request)?;
         erasure::erase(&caller, request).await.map(Response::new)
+    }
+
+    async fn declare_personal(
+        &self,
+        request: Request<v1::DeclarePersonalRequest>,
+    ) -> Result<Response<v1::DeclarePersonalResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        declarations::declare_personal(&caller, &request).await.map(Response::new)
     }
 
     async fn disclose_personal_data(

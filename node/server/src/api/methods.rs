@@ -62,7 +62,10 @@ impl Method {
             || matches!(method, "StartTrial" | "ListTrials" | "ReadHistory" | "UpdateSummaryPolicy")
             || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
             || matches!(method, "ExtendImport" | "ListImports" | "UndoImport" | "ListBackupFiles")
-            || matches!(method, "ErasePersonalData" | "DisclosePersonalData" | "CheckRegistrations")
+            || matches!(
+                method,
+                "ErasePersonalData" | "DisclosePersonalData" | "DeclarePersonal" | "CheckRegistrations"
+            )
             || matches!(method, "ListTwins" | "ListServices" | "ImportReadings" | "PreviewList" | "DeleteKind");
         let is_stream = method.starts_with("Watch")
             || matches!(
@@ -113,7 +116,7 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("AccessService", "GrantRole" | "RevokeRole") => Somewhere(&[Grant]),
         ("AccessService", "ListCredentials") => Everywhere(&[ManageClients, Audit]),
         ("AccessService", "AddCredential" | "RevokeCredentials") => Everywhere(&[ManageClients]),
-        ("AccessService", "ErasePersonalData" | "DisclosePersonalData") => Everywhere(&[Erase]),
+        ("AccessService", "ErasePersonalData" | "DisclosePersonalData" | "DeclarePersonal") => Everywhere(&[Erase]),
 
         ("AuditService", "ListAuditEntries") => Everywhere(&[Audit]),
 

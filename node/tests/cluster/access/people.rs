@@ -4,7 +4,7 @@ use kvarter_conventions::NOT_PERSONAL_LABEL;
 use tokio::time::timeout;
 
 use super::{Program, device, name, run, run_as, run_failing};
-use crate::test_harness::{ProcessCluster, TIMEOUT};
+use crate::test_harness::{ProcessCluster, TIMEOUT, set};
 
 const HISTORY: &str = "energy --from 2025-12-01 --to 2025-12-03 --csv";
 
@@ -63,6 +63,36 @@ async fn a_role_covers_a_meter_only_if_its_grant_says_so_or_an_admin_has_declare
     run_as(&reader.profile, &format!("twin history quay/house {HISTORY}"), false).await;
     run(&cluster, "twin declare personal quay/school").await;
     assert_eq!(seen(&reader).await, [""; 0]);
+
+    run(&cluster, "twin declare not-personal quay/college").await;
+    run(&cluster, "twin retire quay/college").await;
+    let history = format!("twin history quay/college {HISTORY}");
+    run_as(&reader.profile, &history, true).await;
+    run(&cluster, "twin declare personal quay/college").await;
+    run_as(&reader.profile, &history, false).await;
+    assert!(run_failing(&cluster, "twin declare personal quay/colege").await.contains("no device has had"));
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_meter_that_was_declared_personal_stays_so_in_a_restore_to_an_earlier_time_and_name() {
+    let cluster = town().await;
+    let dir = tempfile::tempdir().unwrap();
+    let place = dir.path().to_str().unwrap();
+    run(&cluster, "twin declare not-personal quay/house quay/school").await;
+    let first = cluster.json(&["backup", place, "--unencrypted", "--json"]).await;
+    run(&cluster, "twin move quay/house --to north --yes").await;
+    run(&cluster, "twin declare personal north/house").await;
+    cluster.command(&["backup", place, "--unencrypted"]).await;
+    drop(cluster);
+
+    let cluster = ProcessCluster::start_with(|settings| {
+        set(settings, "cluster", "restore_from", place);
+        set(settings, "cluster", "restore_at", first["time"].as_str().unwrap());
+    })
+    .await;
+    let is_personal = async |meter| !run(&cluster, &format!("twin get {meter}")).await.contains(NOT_PERSONAL_LABEL);
+    cluster.eventually("the house is personal again", async || is_personal("quay/house").await.then_some(())).await;
+    assert!(!is_personal("quay/school").await);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -76,13 +106,13 @@ async fn an_engineer_can_neither_make_nor_lose_a_declaration() {
     cluster.command(&["twin", "declare", "not-personal", "--list", &cluster.file("list.txt", "quay/school\n")]).await;
     for command in [
         "twin declare not-personal quay/house",
-        "twin declare personal quay/school",
         "twin set quay/house --label not_personal=mine",
         "twin set quay/school --label not_personal=mine",
         "twin register quay/new --kind heat_meter --label not_personal=mine",
     ] {
         assert!(run_as(&engineer.profile, command, false).await.contains("only an admin"), "{command}");
     }
+    assert!(run_as(&engineer.profile, "twin declare personal quay/school", false).await.contains("admin"));
     let again = engineer.client.register(vec![device("quay/school", "heat_meter", "a")]).await.unwrap();
     assert_eq!(again[0].outcome(), RegistrationOutcome::Registered);
     run_as(&engineer.profile, "twin move quay/school --to north --yes", true).await;
