@@ -99,7 +99,7 @@ pub(super) fn remarks(twin: &Twin) -> Vec<String> {
 }
 
 /// The record has the attributes, and the status has the cause. Either may arrive first.
-fn override_remark(twin: &Twin) -> Option<String> {
+pub(super) fn override_remark(twin: &Twin) -> Option<String> {
     let connection = Connection::of(twin).filter(|connection| connection.status == OVERRIDDEN);
     let Some(attributes) = record(twin).and_then(overridden_attributes) else { return connection?.fault() };
     Some(match connection.filter(|connection| !connection.error.is_empty()) {

@@ -124,6 +124,9 @@ pub(super) async fn warning_before(
 
 /// Why the device may not have learnt of a release.
 pub(super) fn warning(twin: &Twin, release: &PendingRelease) -> String {
+    if let Some(remark) = super::plant::override_remark(twin) {
+        return format!("the release of {} is not confirmed yet: {remark}", release.attribute);
+    }
     let route = twin.device.as_ref().and_then(|device| device.route.as_ref());
     let cause = if is_impossible(twin) {
         ": its gateway cannot hand it back. Set the value that it should have, or give its mapping a `release`".into()
@@ -141,9 +144,18 @@ pub(super) fn warning(twin: &Twin, release: &PendingRelease) -> String {
 
 #[cfg(test)]
 mod tests {
-    use kvarter_api::v1::Connectivity;
+    use kvarter_api::v1::{Connectivity, ConnectorBinding, PlantRecord};
 
     use super::*;
+
+    #[test]
+    fn an_overridden_device_is_not_said_to_keep_the_released_value() {
+        let release = PendingRelease { attribute: "speed".to_owned(), value: Some(80.0.into()), end_time: None };
+        let record = PlantRecord { overridden: vec!["speed".to_owned()], ..PlantRecord::default() };
+        let binding = ConnectorBinding { plant: Some(Box::new(record)), ..ConnectorBinding::default() };
+        let twin = Twin { binding: Some(Box::new(binding)), ..Twin::default() };
+        assert_eq!(warning(&twin, &release), "the release of speed is not confirmed yet: overridden on site: speed");
+    }
 
     #[test]
     fn a_device_that_is_not_notified_now_is_warned_of() {
