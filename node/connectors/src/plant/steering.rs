@@ -278,9 +278,12 @@ impl<I: Image> Steering<I> {
     /// Returns when the line is next needed to control the plant, for an extra poll or for the writes that
     /// follow a poll.
     pub(crate) fn due_at(&self) -> Option<Instant> {
+        let needs_line = |it: &Setpoint<I>| {
+            self.is_in_charge(it) || (self.may_continue_feeding() && self.standing.is_overridden(&it.attribute))
+        };
         match &self.round {
             Some(round) => Some(round.polled_at),
-            None => self.check_at.filter(|_| self.setpoints.iter().any(|setpoint| self.is_in_charge(setpoint))),
+            None => self.check_at.filter(|_| self.setpoints.iter().any(needs_line)),
         }
     }
 

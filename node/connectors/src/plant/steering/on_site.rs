@@ -10,10 +10,10 @@ use kvarter_api::v1::Value;
 use tokio::time::Instant;
 
 use super::Steering;
-use super::setpoint::{Setpoint, Stage, outranked};
+use super::setpoint::{Setpoint, Stage, View, outranked};
 use crate::observation::Refusal;
 use crate::plant::image::Image;
-use crate::plant::model::OverrideOnSite;
+use crate::plant::model::{Held, OverrideOnSite};
 
 const RESUME_ADVICE: &str = "when the site agrees, run `kvarter twin confirm`";
 const WITHDRAWN: &str = "the plant does not offer remote control";
@@ -131,6 +131,32 @@ impl<I: Image> Steering<I> {
             is_in_use: others().any(|it| matches!(it.stage, Stage::Kept | Stage::Limited) && !it.is_without_switches),
             is_lagging: others().any(|it| it.is_lagging(now)),
         }
+    }
+
+    /// Returns whether the watchdog has been fed without a gap, and may go on being fed for a change on site. Feeding is
+    /// never started for such a change, since that could return the plant to remote control.
+    pub(super) fn may_continue_feeding(&self) -> bool {
+        let is_served = self.has_lease && !self.is_leaving && !self.is_foreign;
+        is_served && self.proven_at.is_some() && !self.standing.is_withdrawn
+    }
+
+    /// Returns whether the watchdog must be fed so that the plant's fall-back program does not undo a value that a
+    /// person has set. That ends when the plant leaves remote control, or when a release depends on the watchdog.
+    pub(super) fn keeps_change_on_site(&self, held: &Held, view: View<'_, I>) -> bool {
+        let is_changed = |it: &Setpoint<I>| it.suspected_at.is_some() || self.standing.is_overridden(&it.attribute);
+        let allows_feeding = |it: &Setpoint<I>| {
+            if is_changed(it) {
+                (it.hold.is_some() || it.stage == Stage::Free) && !it.shows_local_control(view)
+            } else {
+                matches!(it.stage, Stage::Free | Stage::Released)
+                    || held.get(&it.attribute).is_some_and(|value| it.has(value))
+            }
+        };
+        self.may_continue_feeding()
+            && self.setpoints.iter().any(is_changed)
+            && self.setpoints.iter().all(allows_feeding)
+            // A revert timer is fed by repeating the value, which would overwrite the person's.
+            && !view.model.feed(&Held::new(), self.beat, view.image).is_empty()
     }
 
     /// Brings [`Standing::taken`] up to date.

@@ -144,7 +144,8 @@ impl<I: Image> Steering<I> {
         if let Some(job) = self.next_release(&plan.held, view) {
             return Some(job);
         }
-        let timer = self.timer.filter(|_| self.may_feed(&plan.held, view));
+        let timer =
+            self.timer.filter(|_| self.may_feed(&plan.held, view) || self.keeps_change_on_site(&plan.held, view));
         // An emergency stop does not depend on a watchdog that cannot be fed.
         let is_stop_first =
             self.feed_problem.is_some() && plan.job.is_some() && self.setpoints.iter().any(Setpoint::has_stop_to_send);
@@ -308,7 +309,7 @@ impl<I: Image> Steering<I> {
     /// Returns whether the plant's timer may be fed. A plant may refuse remote control while its watchdog is expired,
     /// so the watchdog is normally fed before a value is written. The exception is a plant that returns to local
     /// control only when its timer expires: feeding it would keep an old value alive if writing the new one failed.
-    /// An overridden attribute feeds nothing.
+    /// For overridden attributes, see [`Steering::keeps_change_on_site`].
     pub(super) fn may_feed(&self, held: &Held, view: View<'_, I>) -> bool {
         self.setpoints.iter().any(|setpoint| {
             let Some(value) = held.get(&setpoint.attribute).filter(|value| view.model.is_timed(value)) else {

@@ -203,6 +203,11 @@ impl<I: Image> Setpoint<I> {
         })
     }
 
+    /// Returns whether the poll shows a switch to remote control as off, or the attribute as released.
+    pub(in crate::plant::steering) fn shows_local_control(&self, view: View<'_, I>) -> bool {
+        view.has_switch_off(&self.attribute, &self.value) || self.shows_release(view)
+    }
+
     fn shows_release(&self, view: View<'_, I>) -> bool {
         let release = view.model.release(&self.attribute, &Held::new(), view.image);
         release.is_ok_and(|writes| writes.iter().any(|it| view.contains(it)) && view.differences(&writes).is_empty())

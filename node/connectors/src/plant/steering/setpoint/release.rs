@@ -54,7 +54,13 @@ impl<I: Image> Setpoint<I> {
         let taken = view.writes(&self.attribute, &self.value, false);
         if let (Ok(writes), Ok(taken), true) = (&mut release, &taken, is_overridden) {
             let changed = view.differences(taken);
+            let has_release = !writes.is_empty();
             writes.retain(|write| view.contains(write) || !changed.iter().any(|shown| I::is_same_place(shown, write)));
+            if has_release && writes.is_empty() && changed.len() == taken.len() {
+                // The person has replaced all that was written, so the watchdog has nothing left to end.
+                self.free();
+                return None;
+            }
         }
         let has_release = release.as_ref().is_ok_and(|writes| !writes.is_empty());
         let is_unknown = self.stage == Stage::Unknown;
