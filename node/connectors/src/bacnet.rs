@@ -244,4 +244,9 @@ impl PlantSource for Bacnet {
         let controllers = Controllers::new(self.socket.open().await?, self.controllers, self.priority);
         Ok(NamedPoints(Rc::new(controllers)))
     }
+
+    async fn open_beside_connector(self) -> anyhow::Result<Self::Protocol> {
+        let (client, _in_use) = self.socket.open_beside_connector().await?;
+        Ok(NamedPoints(Rc::new(Controllers::new(client, self.controllers, self.priority))))
+    }
 }

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use kvarter_api::v1::Kind;
 use kvarter_api::{ApiError, Client, Confirmation, Deliveries, Delivery, DeviceName, HandBackOptions};
-use kvarter_kit::part::{Context, Grant, Placement};
+use kvarter_kit::part::{Context, Grant, Inspection, Placement};
 use kvarter_trace::Span;
 use tokio::sync::mpsc;
 use tokio::time::{sleep, timeout};
@@ -61,6 +61,15 @@ pub(crate) trait Connector {
     /// does not disturb a running connector.
     async fn probe(&self) -> anyhow::Result<()> {
         Ok(())
+    }
+
+    /// See [`kvarter_kit::part::Part::inspect`]. `cluster` has a client and the connector's name, if [`Connector::check`]
+    /// has passed.
+    async fn inspect(self, _cluster: Option<(Client, DeviceName)>) -> Inspection
+    where
+        Self: Sized,
+    {
+        Inspection::default()
     }
 
     /// Reads any further data that the connector needs from the cluster. Also called for a dry run (`--try`).

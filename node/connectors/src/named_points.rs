@@ -36,6 +36,7 @@ use crate::observation::Refusal;
 pub(crate) use crate::plant::equipment::Equipment;
 use crate::plant::line::RequestError;
 use crate::plant::protocol::Terms;
+use crate::plant::steering::Evidence;
 
 /// What a protocol's mapping files and messages need to know of it, also while no client exists.
 #[derive(Clone, Copy)]
@@ -53,6 +54,8 @@ pub(crate) trait PointProtocol: 'static {
     /// Whether a server gets one request at a time. Otherwise its devices call at once, and the client combines their
     /// reads.
     const TAKES_TURNS: bool;
+    /// See [`crate::plant::protocol::Protocol::RESTART_EVIDENCE`].
+    const RESTART_EVIDENCE: Evidence = Evidence::Certain;
 
     /// Equal points must be displayed alike.
     type Point: Display + PartialEq;

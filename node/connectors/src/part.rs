@@ -4,10 +4,11 @@
 use std::cell::Cell;
 use std::path::PathBuf;
 use std::sync::Arc;
+use std::time::Duration;
 
 use futures::future::LocalBoxFuture;
 use kvarter_api::{Client, Confirmation, DeviceName, Gateway};
-use kvarter_kit::part::{Context, Fault, Needs, Part, Placement};
+use kvarter_kit::part::{Context, Fault, Inspection, Needs, Part, Placement};
 use kvarter_kit::{ConnectionArguments, OUTAGE_MAX, log, through_outages, town, warn_of_admin};
 use tokio::time::timeout;
 
@@ -24,6 +25,8 @@ use crate::observation::Message;
 
 /// The configuration keys that contain the address of a source.
 const ADDRESS_KEYS: [&str; 4] = ["broker", "url", "url_file", "provider"];
+/// How long an inspection waits for the cluster's kinds.
+const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(crate) struct ConnectorPart<C> {
     connector: C,
@@ -69,6 +72,19 @@ impl<C: Connector + 'static> Part for ConnectorPart<C> {
                 faults.push(self.keys.fault(&error, &ADDRESS_KEYS));
             }
             faults
+        })
+    }
+
+    fn inspect(mut self: Box<Self>, client: Option<Client>) -> LocalBoxFuture<'static, Inspection> {
+        Box::pin(async move {
+            // The probe reports why the check fails.
+            let is_checked = match &client {
+                Some(client) => matches!(timeout(CHECK_TIMEOUT, self.check(client)).await, Ok(Ok(_))),
+                None => false,
+            };
+            let name = self.common.connector(&self.connector.describe()).ok();
+            let cluster = if is_checked { client.zip(name) } else { None };
+            Box::pin(self.connector.inspect(cluster)).await
         })
     }
 

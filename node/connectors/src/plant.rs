@@ -18,6 +18,7 @@ pub(crate) mod device;
 pub(crate) mod equipment;
 mod gaps;
 pub(crate) mod image;
+pub(crate) mod inspection;
 mod leftovers;
 pub(crate) mod line;
 pub(crate) mod mapping;
@@ -44,12 +45,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::bail;
-use kvarter_api::{Confirmation, HandBackOptions};
-use kvarter_kit::log;
-use kvarter_kit::part::Placement;
+use kvarter_api::{Client, Confirmation, DeviceName, HandBackOptions};
+use kvarter_kit::part::{Inspection, Placement};
 use tokio::sync::mpsc;
 
-use self::mapping::{NO_WATCHDOG, PlantMapping, Settings};
+use self::mapping::PlantMapping;
 use self::protocol::{Protocol, Terms};
 use self::stations::Stations;
 use self::uplink::Uplink;
@@ -59,7 +59,7 @@ use crate::key_error::at_key;
 use crate::observation::{Message, is_same_name};
 
 /// The servers or networks that a connector's options allow it to call.
-pub(crate) trait PlantSource {
+pub(crate) trait PlantSource: Sized {
     type Protocol: Protocol;
 
     /// Completes the description of the source, as in `in 10.20.0.0/24`. It must not contain secrets.
@@ -71,6 +71,11 @@ pub(crate) trait PlantSource {
     }
 
     async fn open(self) -> anyhow::Result<Self::Protocol>;
+
+    /// Like [`PlantSource::open`], but also works while the connector runs on this server.
+    async fn open_beside_connector(self) -> anyhow::Result<Self::Protocol> {
+        self.open().await
+    }
 }
 
 type MappingOf<S> = <<S as PlantSource>::Protocol as Protocol>::Mapping;
@@ -143,15 +148,11 @@ impl<S: PlantSource> Connector for Plants<S> {
     }
 
     async fn probe(&self) -> anyhow::Result<()> {
-        let Terms { name, title, .. } = S::Protocol::TERMS;
-        if S::Protocol::ADDRESS_LABEL.is_some() {
-            log(format_args!(
-                "note: this check reads no {title} plant: test each mapping's types, ranges and units with `kvarter \
-                 connect {name} read`"
-            ));
-        }
-        check_watchdogs(self.mappings.iter().map(PlantMapping::settings)).map_err(at_key("mapping"))?;
         self.source.probe().await
+    }
+
+    async fn inspect(self, cluster: Option<(Client, DeviceName)>) -> Inspection {
+        inspection::run(self, cluster).await
     }
 
     fn recorded(&self, _recording: &[u8]) -> anyhow::Result<Vec<Message>> {
@@ -181,12 +182,6 @@ impl<S: PlantSource> Connector for Plants<S> {
     }
 }
 
-/// Names each of the mappings that will be refused for lack of a watchdog.
-fn check_watchdogs<'a>(mappings: impl Iterator<Item = &'a Settings>) -> Result<(), String> {
-    let models: Vec<_> = mappings.filter(|it| it.lacks_watchdog).map(|it| format!("`{}`", it.model)).collect();
-    if models.is_empty() { Ok(()) } else { Err(format!("{}: {NO_WATCHDOG}", models.join(", "))) }
-}
-
 fn check_pair<M: PlantMapping>(one: &M, other: &M) -> Result<(), String> {
     let shares_kind = one.kinds().iter().any(|kind| other.kinds().contains(kind));
     let are_both_written = one.writes() && other.writes();
@@ -201,18 +196,4 @@ fn check_pair<M: PlantMapping>(one: &M, other: &M) -> Result<(), String> {
         ));
     }
     Ok(())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::modbus::test_harness::{CONTROL, WATCHDOG, mapping, pump_mapping};
-
-    #[test]
-    fn the_check_names_each_mapping_that_lacks_a_watchdog() {
-        let untimed = pump_mapping(CONTROL);
-        let mappings = [mapping("old", &untimed), mapping("new", &pump_mapping(WATCHDOG)), mapping("older", &untimed)];
-        let refusal = check_watchdogs(mappings.iter().map(|mapping| mapping.settings()));
-        assert_eq!(refusal, Err(format!("`old`, `older`: {NO_WATCHDOG}")));
-    }
 }

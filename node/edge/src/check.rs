@@ -9,7 +9,7 @@ use futures::future::LocalBoxFuture;
 use futures::future::join_all;
 use kvarter_api::v1::{Caller, ErrorReason};
 use kvarter_api::{ApiError, Client};
-use kvarter_kit::part::{Fault, Placement};
+use kvarter_kit::part::{Fault, Inspection, Placement};
 use tokio::time::timeout;
 
 use crate::plan::{
@@ -40,6 +40,7 @@ struct Findings {
     unreachable: Option<String>,
     of_access: Vec<Fault>,
     of_probe: Vec<Fault>,
+    inspection: Inspection,
     /// What its client has beyond its needs.
     excess: Vec<Right>,
 }
@@ -68,6 +69,8 @@ pub fn check(source: &PlanSource, is_offline: bool) -> LocalBoxFuture<'_, CheckO
             let name = &table.name;
             found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
             faults.add_of_part(&table.path, &found.of_probe);
+            faults.add_of_part(&table.path, &found.inspection.faults);
+            notes.extend(found.inspection.untested.iter().map(|it| format!("warning: {name} has not tested {it}")));
             if found.unreachable.is_none() && faults.iter().all(|fault| fault.part != *name) {
                 valid_parts
                     .push(ValidPart { name: name.clone(), runs: where_it_runs(part.needs.placement, &part.servers) });
@@ -95,7 +98,10 @@ fn where_it_runs(placement: Placement, servers: &[String]) -> String {
 async fn try_part(table: &PartTable, part: &PlannedPart) -> Findings {
     let mut found = Findings::default();
     let client = try_access(table, part, &mut found).await;
-    found.of_probe = probe(part, client).await;
+    found.of_probe = probe(part, client.clone()).await;
+    if let Ok(read) = (part.sort.read)(part.settings.clone()) {
+        found.inspection = read.inspect(client).await;
+    }
     found
 }
 

@@ -34,9 +34,23 @@ pub trait Part {
     /// cluster cannot be called with it. It must not disturb the same part where that runs.
     fn probe(self: Box<Self>, client: Option<Client>) -> LocalBoxFuture<'static, Vec<Fault>>;
 
+    /// Compares the part's settings with the equipment that it would serve, under the same rules as [`Part::probe`]. The
+    /// result is the same on every server, so standbys do not call it.
+    fn inspect(self: Box<Self>, _client: Option<Client>) -> LocalBoxFuture<'static, Inspection> {
+        Box::pin(async { Inspection::default() })
+    }
+
     /// Runs until `context.stop` is cancelled, and then finishes what it has begun. A supervisor may drop the future
     /// some seconds after that, and starts the part again if it ends earlier.
     fn run(self: Box<Self>, context: Context) -> LocalBoxFuture<'static, anyhow::Result<()>>;
+}
+
+/// The result of [`Part::inspect`].
+#[derive(Debug, Default)]
+pub struct Inspection {
+    pub faults: Vec<Fault>,
+    /// What could not be compared, each with the cause.
+    pub untested: Vec<String>,
 }
 
 /// What a part needs of its servers and of the cluster.

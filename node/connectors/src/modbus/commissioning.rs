@@ -66,8 +66,7 @@ impl ReadArguments {
         let report = Box::pin(self.read(connection)).await?;
         output.print(&report.json(), &report)?;
         ensure!(!report.has_read_nothing, "the connector could read nothing with this mapping: see the warnings");
-        let lacks_watchdog = report.warnings.iter().any(|warning| warning == NO_WATCHDOG);
-        ensure!(!lacks_watchdog, "the connector would refuse this mapping: see the warnings");
+        ensure!(!report.lacks_watchdog, "the connector would refuse this mapping: see the warnings");
         Ok(())
     }
 
@@ -79,7 +78,8 @@ impl ReadArguments {
         };
         let mut report = Report::default();
         let kinds = commissioning_kinds::check(&mut mapping, connection, &mut report.warnings).await?;
-        report.warnings.extend(mapping.settings().lacks_watchdog.then(|| NO_WATCHDOG.to_owned()));
+        report.lacks_watchdog = mapping.settings().lacks_watchdog;
+        report.warnings.extend(report.lacks_watchdog.then(|| NO_WATCHDOG.to_owned()));
         let mut unit = Unit {
             line: Line::new(self.address.clone(), None),
             endpoint: self.address,

@@ -44,7 +44,7 @@ const PAUSES_MS: RangeInclusive<u32> = 0..=10_000;
 
 #[derive(Debug)]
 pub(crate) struct Mapping {
-    settings: Settings,
+    pub(super) settings: Settings,
     /// The unit id for devices that do not specify their own.
     pub(super) unit_id: u8,
     pub(super) line: LineSettings,

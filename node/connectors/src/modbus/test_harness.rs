@@ -93,16 +93,15 @@ pub(crate) fn pump_at(address: &str) -> ListedTwin {
     ListedTwin { kind: "pump".to_owned(), address: address.to_owned(), ..ListedTwin::default() }
 }
 
-/// Builds a device of `kind` from `text`, which is a complete mapping file.
+/// Builds a device of `kind` from `text`, which is a complete mapping file. It needs no watchdog.
 pub(crate) fn polled_device(kind: &str, text: &str, now: Instant) -> PolledDevice<Modbus> {
-    let mappings = [mapping(kind, text)];
+    let mut mappings = [mapping(kind, text)];
+    Arc::get_mut(&mut mappings[0]).unwrap().settings.lacks_watchdog = false;
     let twin = ListedTwin { kind: kind.to_owned(), ..pump_at("plant.example") };
     let name = DeviceName::new("storm", "plant-1").unwrap();
     let assignment = Assigner::new(&modbus(1), &mappings, &KINDS).assign(&name, &twin).unwrap();
     let rhythm = Rhythm { start: now, offset: Duration::ZERO };
-    let mut device = PolledDevice::new(assignment, twin.budget(mappings[0].as_ref()), rhythm, now);
-    device.lacks_watchdog = false;
-    device
+    PolledDevice::new(assignment, twin.budget(mappings[0].as_ref()), rhythm, now)
 }
 
 /// Returns the time until which the device has nothing to do, at most `end`. Returns `None` if it has a request

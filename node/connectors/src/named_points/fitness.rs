@@ -46,6 +46,23 @@ impl PointModel {
         rules.filter_map(|rule| self.codec_at(rule.point, &rule.codec, samples).err())
     }
 
+    /// Returns a message for each point that is required or written, and that the device lacks.
+    pub(super) fn missing_points(&self, samples: &Samples) -> Vec<Refusal> {
+        let needed = self.mapping.points.all.iter().enumerate().filter(|(_, it)| it.is_required || it.is_written);
+        needed.filter_map(|(point, _)| self.lack(point, samples)).collect()
+    }
+
+    /// Returns a message for each type, range and unit of the plant that the mapping contradicts.
+    pub(super) fn misfits(&self, samples: &Samples) -> Vec<Refusal> {
+        let mut misfits = self.unfit_points(samples);
+        for refusal in self.wrong_units(samples) {
+            if !misfits.contains(&refusal) {
+                misfits.push(refusal);
+            }
+        }
+        misfits
+    }
+
     /// Returns a message for each point that cannot take what the mapping writes to it.
     pub(super) fn unfit_points(&self, samples: &Samples) -> Vec<Refusal> {
         let mapping = &self.mapping;

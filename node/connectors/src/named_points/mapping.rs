@@ -22,7 +22,7 @@ use crate::promises::{Promise, Promises, Supply};
 /// All `point` fields below are indices into `points`.
 #[derive(Debug)]
 pub(crate) struct PointMapping {
-    settings: Settings,
+    pub(super) settings: Settings,
     pub(super) kind: String,
     pub(super) points: Points,
     pub(super) attributes: BTreeMap<String, Binding>,

@@ -14,14 +14,17 @@ use serde_json::Value as Json;
 use super::image::{AllPoints, PointWrite, Samples};
 use super::mapping::PointMapping;
 use super::model::PointModel;
+use super::points::PointUse;
 use super::undo::PointUndo;
 use super::{Part, PointFacts, PointProtocol, Sample, Site, TAG_LABEL};
 use crate::observation::Refusal;
 use crate::plant::line::{Failure, Line, RequestError};
 use crate::plant::mapping::PlantMapping as _;
+use crate::plant::model::Model as _;
 use crate::plant::protocol::{Layout, Location, Protocol, Terms};
 use crate::plant::record::Undo;
 use crate::plant::roster::{Assignment, ListedTwin};
+use crate::plant::steering::Evidence;
 
 /// Serves as the protocol and as each of its lines, since all devices share the client.
 pub(crate) struct NamedPoints<T>(pub(crate) Rc<T>);
@@ -55,7 +58,21 @@ impl<T: PointProtocol> DevicePoints<T> {
     }
 
     pub(super) async fn poll(&self, client: &T, mapping: &PointMapping) -> Result<Samples, RequestError> {
-        let polled = || mapping.points.all.iter().enumerate().filter(|(_, point)| point.is_polled);
+        self.read(client, mapping, |point| point.is_polled).await
+    }
+
+    /// Like a poll, but includes the watchdog, so that a mistake in its name shows before the first hold.
+    pub(super) async fn read_all(&self, client: &T, mapping: &PointMapping) -> Result<Samples, RequestError> {
+        self.read(client, mapping, |_| true).await
+    }
+
+    async fn read(
+        &self,
+        client: &T,
+        mapping: &PointMapping,
+        is_read: fn(&PointUse) -> bool,
+    ) -> Result<Samples, RequestError> {
+        let polled = || mapping.points.all.iter().enumerate().filter(|(_, point)| is_read(point));
         let points: Vec<_> = polled().map(|(index, point)| (&self.points[index], point.part)).collect();
         let timeout = mapping.settings().timeout;
         // If this poll fails or is cancelled, the next one asks for the facts again.
@@ -103,6 +120,8 @@ impl<T: PointProtocol> Protocol for NamedPoints<T> {
     const NEEDED_ATTRIBUTE: &'static str = fieldbus::PLANT.status;
     const TO_COPY: &'static str =
         "the attributes and alarms whose names begin with `plant`, and the alarm `overridden_on_site`,";
+    const DESCRIBES_POINTS: bool = true;
+    const RESTART_EVIDENCE: Evidence = T::RESTART_EVIDENCE;
 
     type Image = Samples;
     type Mapping = PointMapping;
@@ -172,6 +191,17 @@ impl<T: PointProtocol> Protocol for NamedPoints<T> {
             return None;
         };
         Some(format!("it shares its watchdog with {}, {cause}", earlier.name.short()))
+    }
+
+    async fn refusals(&self, device: &Assignment<Self>) -> Result<Vec<Refusal>, Refusal> {
+        let address = &device.location.address;
+        let samples = address.read_all(&self.0, &device.mapping).await.map_err(|error| error.message)?;
+        let model = address.model(Arc::clone(&device.mapping));
+        let refusals = [model.missing_points(&samples), model.misfits(&samples)].concat();
+        match model.outage(&samples) {
+            Some(outage) if refusals.is_empty() => Err(outage),
+            _ => Ok(refusals),
+        }
     }
 
     async fn close(&self) {

@@ -18,7 +18,7 @@ use super::{PointProtocol, Sample, Site};
 use crate::connector::kind_named;
 use crate::observation::Observation;
 use crate::plant::commissioning_kinds;
-use crate::plant::mapping::{NO_WATCHDOG, PlantMapping as _};
+use crate::plant::mapping::{NO_WATCHDOG, PlantMapping as _, UNREADABLE_OFFER};
 use crate::plant::model::{Model as _, Readings};
 use crate::plant::report::{joined, objects, table, titled};
 use crate::values::{out_of_range, text};
@@ -52,16 +52,15 @@ pub(crate) async fn run<T: PointProtocol>(
     let Site { server, tag, .. } = client.site(address).map_err(|refusal| anyhow!(refusal))?;
     ensure!(!tag.is_empty() || !mapping.points.use_tag(), "the mapping uses `{{tag}}`, so say which tag to read");
     let device = DevicePoints::new(client, server, &tag, &mapping).map_err(|refusal| anyhow!(refusal))?;
-    // A poll leaves out the watchdog, but a mistake in its name should show now.
-    mapping.points.all.iter_mut().for_each(|point| point.is_polled = true);
-    let samples = device.poll(client, &mapping).await?;
+    let samples = device.read_all(client, &mapping).await?;
     let lacks_watchdog = mapping.settings().lacks_watchdog;
     let kind = kind_named(&kinds, &mapping.kind).ok();
     let model = device.model(Arc::new(mapping));
     report.add_readings(&model, &samples, kind.map(Arc::as_ref));
+    report.add_offer(&model, &samples);
     report.add_writes(&model, &samples);
-    let mut unfit = model.unfit_points(&samples);
-    unfit.extend(model.wrong_units(&samples).chain(lacks_watchdog.then(|| NO_WATCHDOG.to_owned())));
+    let mut unfit = model.misfits(&samples);
+    unfit.extend(lacks_watchdog.then(|| NO_WATCHDOG.to_owned()));
     report.warnings.extend_from_slice(&unfit);
     output.print(&report.json(), report.text())?;
     ensure!(!report.values.is_empty(), "the connector could read nothing with this mapping: see the warnings");
@@ -74,7 +73,6 @@ impl Report {
     fn add_readings(&mut self, model: &PointModel, samples: &Samples, kind: Option<&Kind>) {
         let Readings { mut fields, uncertain, remarks, .. } = model.readings(samples);
         fields.extend(uncertain);
-        self.add_lacks(model.lacks(samples));
         self.warnings.extend(remarks);
         let mut units = Map::new();
         match kind.filter(|_| !fields.is_empty()) {
@@ -91,12 +89,7 @@ impl Report {
         }
         for (name, binding) in &model.mapping.attributes {
             let Some(rule) = &binding.rule else { continue };
-            let quality = match samples.values.get(&rule.point) {
-                Some(Sample::Good(_) | Sample::Slot { .. }) => "good",
-                Some(Sample::Uncertain { .. }) => "uncertain",
-                Some(Sample::Bad(_)) => "bad",
-                Some(Sample::Missing(_) | Sample::NoSlot(_)) | None => "missing",
-            };
+            let quality = quality(samples, rule.point);
             let value: Vec<_> = [&self.values, &units].iter().filter_map(|part| text(part.get(name)?)).collect();
             let value = value.join(" ").trim_end().to_owned();
             let point = model.names[rule.point].clone();
@@ -115,17 +108,24 @@ impl Report {
         }
         mapping.controls.iter().for_each(|control| add("control", control.point, Some(&control.release)));
         mapping.watchdog.iter().for_each(|watchdog| add("watchdog", watchdog.point, None));
-        let unpolled =
-            mapping.points.all.iter().enumerate().filter(|(_, point)| point.is_written && !point.is_required);
-        self.add_lacks(unpolled.filter_map(|(point, _)| model.lack(point, samples)));
+        let missing = model.missing_points(samples);
+        self.lacks_point = !missing.is_empty();
+        self.warnings.extend(missing);
         self.warnings.extend(model.override_on_site(samples).map(|it| format!("overridden on site: {}", it.cause)));
     }
 
-    fn add_lacks(&mut self, lacks: impl Iterator<Item = String>) {
-        for lack in lacks {
-            self.lacks_point = true;
-            self.warnings.push(lack);
-        }
+    /// Shows the point by which the plant offers remote control, if the mapping names one.
+    fn add_offer(&mut self, model: &PointModel, samples: &Samples) {
+        let Some(offer) = &model.mapping.offer else { return };
+        let (value, warning) = match model.is_offered(samples) {
+            Some(true) => ("true", None),
+            Some(false) => ("false", Some("the plant does not offer remote control now")),
+            None => ("", Some(UNREADABLE_OFFER)),
+        };
+        let point = model.names[offer.point].clone();
+        let quality = quality(samples, offer.point).to_owned();
+        self.readings.push(["down.offered".to_owned(), point, raw(samples, offer.point), quality, value.to_owned()]);
+        self.warnings.extend(warning.map(str::to_owned));
     }
 
     fn json(&self) -> Json {
@@ -143,6 +143,15 @@ impl Report {
             titled("During a hold, the connector would write:", table(WRITES, &self.writes)),
             self.warnings.iter().map(|warning| format!("warning: {warning}")).collect(),
         ])
+    }
+}
+
+fn quality(samples: &Samples, point: usize) -> &'static str {
+    match samples.values.get(&point) {
+        Some(Sample::Good(_) | Sample::Slot { .. }) => "good",
+        Some(Sample::Uncertain { .. }) => "uncertain",
+        Some(Sample::Bad(_)) => "bad",
+        Some(Sample::Missing(_) | Sample::NoSlot(_)) | None => "missing",
     }
 }
 

@@ -16,7 +16,7 @@ use tokio::time::Instant;
 
 use super::mapping::PointMapping;
 use super::protocol::NamedPoints;
-use super::{Dialect, Part, PointFacts, PointProtocol, Sample, Site};
+use super::{Dialect, Equipment, Part, PointFacts, PointProtocol, Sample, Site};
 use crate::modbus::test_harness::{KINDS, idle_until};
 use crate::observation::Refusal;
 use crate::plant::condition::LineCondition;
@@ -26,7 +26,7 @@ use crate::plant::mapping::PlantMapping as _;
 use crate::plant::model::Readings;
 use crate::plant::protocol::Terms;
 use crate::plant::roster::{Assigner, Assignment, ListedTwin, Unserved};
-use crate::plant::steering::{Answer, Hold};
+use crate::plant::steering::{Answer, Evidence, Hold};
 use crate::plant::turn::Rhythm;
 
 const UNKNOWN: &str = "it is unknown";
@@ -55,6 +55,8 @@ pub(super) struct Controller {
     pub(super) writes: RefCell<Vec<(String, Json)>>,
     pub(super) facts: RefCell<BTreeMap<String, PointFacts>>,
     pub(super) refuses_writes: RefCell<bool>,
+    /// How often the server in front of the controller has restarted.
+    pub(super) server_restarts: RefCell<u32>,
 }
 
 pub(super) struct Bench {
@@ -68,6 +70,7 @@ pub(super) struct Bench {
 impl PointProtocol for Controller {
     const DIALECT: Dialect = DIALECT;
     const TAKES_TURNS: bool = false;
+    const RESTART_EVIDENCE: Evidence = Evidence::Ambiguous;
 
     type Point = String;
     type Server = ();
@@ -112,6 +115,10 @@ impl PointProtocol for Controller {
         Ok(())
     }
 
+    async fn equipment(&self, (): &(), _: Duration) -> Result<Equipment, RequestError> {
+        Ok(Equipment { identity: None, started: Some(self.server_restarts.borrow().to_string()) })
+    }
+
     async fn describe(&self, (): &(), points: &[&String], _: Duration) -> Result<Vec<PointFacts>, RequestError> {
         Ok(points.iter().map(|point| self.facts.borrow().get(*point).cloned().unwrap_or_default()).collect())
     }
@@ -127,9 +134,11 @@ impl Controller {
     }
 }
 
+/// Parses a mapping, and accepts it without a watchdog.
 pub(crate) fn mapping(text: &str, has_slots: bool) -> anyhow::Result<Arc<PointMapping>> {
     let mut mapping = PointMapping::parse(Path::new("plant.yaml"), text, Dialect { has_slots, ..DIALECT })?;
     mapping.check(&KINDS)?;
+    mapping.settings.lacks_watchdog = false;
     Ok(Arc::new(mapping))
 }
 
@@ -150,8 +159,7 @@ impl Bench {
         let now = Instant::now();
         let assignment = assign(mapping, &["A"]).remove(0).unwrap();
         let budget = ListedTwin::default().budget(mapping.as_ref());
-        let mut device = PolledDevice::new(assignment, budget, Rhythm { start: now, offset: Duration::ZERO }, now);
-        device.lacks_watchdog = false;
+        let device = PolledDevice::new(assignment, budget, Rhythm { start: now, offset: Duration::ZERO }, now);
         let bench = Self { controller: Rc::default(), device, readings: Readings::default(), answers: Vec::new(), now };
         values.as_object().unwrap().iter().for_each(|(point, value)| bench.set(point, Sample::Good(value.clone())));
         bench

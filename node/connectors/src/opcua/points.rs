@@ -15,6 +15,7 @@ use crate::named_points::{Dialect, Equipment, Part, PointFacts, PointProtocol, S
 use crate::observation::Refusal;
 use crate::plant::line::{Failure, RequestError};
 use crate::plant::protocol::Terms;
+use crate::plant::steering::Evidence;
 use crate::points::host;
 
 /// The reads of all devices share requests, so the timeout of the client's settings applies in place of each call's.
@@ -45,6 +46,8 @@ impl PointProtocol for ServerPoints {
         check_point: |text| Self::parse_point(text).map(drop),
     };
     const TAKES_TURNS: bool = false;
+    /// A server may be a SCADA system, which restarts while its controllers keep running.
+    const RESTART_EVIDENCE: Evidence = Evidence::Ambiguous;
 
     type Point = UaNodeId;
     type Server = ();

@@ -18,7 +18,7 @@ use super::equipment::KnownEquipment;
 use super::gaps::Gaps;
 use super::image::{Image, Memory as _};
 use super::line::{Failure, RequestError};
-use super::mapping::{NO_WATCHDOG, PlantMapping as _};
+use super::mapping::{NO_WATCHDOG, PlantMapping as _, UNREADABLE_OFFER};
 use super::model::{Model, Readings};
 use super::partners::Partners;
 use super::protocol::{Layout, Protocol};
@@ -51,8 +51,6 @@ pub(crate) struct PolledDevice<P: Protocol> {
     pub(crate) steering: Steering<P::Image>,
     pub(crate) gaps: Gaps,
     pub(crate) equipment: KnownEquipment,
-    /// As in the mapping's settings.
-    pub(crate) lacks_watchdog: bool,
     /// The time of the last call of [`PolledDevice::advance`].
     now: Instant,
     pub(crate) memory: <P::Image as Image>::Memory,
@@ -103,7 +101,6 @@ impl<P: Protocol> PolledDevice<P> {
         let mut device = Self {
             steering: Steering::new(Arc::clone(&assignment.kind), budget, now),
             equipment: KnownEquipment::default(),
-            lacks_watchdog: assignment.mapping.settings().lacks_watchdog,
             now,
             gaps: Gaps::new(now),
             model: None,
@@ -377,7 +374,7 @@ impl<P: Protocol> PolledDevice<P> {
         let mut equipment = model.equipment(image);
         equipment.identity = equipment.identity.or_else(|| self.search.as_ref()?.identity());
         if self.equipment.observe(equipment) {
-            self.steering.note_evidence(Evidence::Certain);
+            self.steering.note_evidence(P::RESTART_EVIDENCE);
         }
         let mismatch = self.equipment.mismatch();
         self.steering.is_foreign = mismatch.is_some();
@@ -407,8 +404,8 @@ impl<P: Protocol> PolledDevice<P> {
         let lacks_offer = model.has_offer() && model.is_offered(&image).is_none();
         self.steering.unfit = model
             .unfitness(&image)
-            .or_else(|| self.lacks_watchdog.then(|| NO_WATCHDOG.to_owned()))
-            .or_else(|| lacks_offer.then(|| "`down.offered` cannot be read, so no new value is written".to_owned()));
+            .or_else(|| self.assignment.mapping.settings().lacks_watchdog.then(|| NO_WATCHDOG.to_owned()))
+            .or_else(|| lacks_offer.then(|| UNREADABLE_OFFER.to_owned()));
         let interval = self.assignment.mapping.settings().poll;
         let has_read = image != P::Image::default();
         self.flawed_polls = if flaw.is_some() { self.flawed_polls.saturating_add(1) } else { 0 };

@@ -33,6 +33,8 @@ pub(crate) const COUNTER_MAX: u16 = 0x7FFF;
 pub(crate) const NO_WATCHDOG: &str = "the mapping has no watchdog, so a value would stay in force if the connector died: add \
                                       `down.watchdog`, or `down.accept_no_heartbeat: true`";
 
+pub(crate) const UNREADABLE_OFFER: &str = "`down.offered` cannot be read, so no new value is written";
+
 /// A mapping describes one model of device.
 pub(crate) trait PlantMapping: 'static {
     fn settings(&self) -> &Settings;

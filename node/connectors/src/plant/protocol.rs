@@ -13,6 +13,7 @@ use super::model::{Held, Model};
 use super::record::Undo;
 use super::roster::{Assignment, ListedTwin};
 use super::search::Search;
+use super::steering::Evidence;
 use crate::observation::Refusal;
 
 pub(crate) trait Protocol: Sized + 'static {
@@ -23,6 +24,10 @@ pub(crate) trait Protocol: Sized + 'static {
     const NEEDED_ATTRIBUTE: &'static str;
     /// What a kind that lacks the protocol's attributes must copy from `pump`, for the error message.
     const TO_COPY: &'static str;
+    /// Whether plants state the types, ranges and units of their points, which [`Protocol::refusals`] then checks.
+    const DESCRIBES_POINTS: bool = false;
+    /// What it proves about a plant when the equipment at its address reports a restart.
+    const RESTART_EVIDENCE: Evidence = Evidence::Certain;
 
     type Image: Image;
     type Mapping: PlantMapping;
@@ -74,6 +79,11 @@ pub(crate) trait Protocol: Sized + 'static {
         _partners: &[(Arc<Self::Mapping>, Held)],
     ) -> Option<Arc<dyn Model<Self::Image>>> {
         None
+    }
+
+    /// Reads the device once, and returns each way in which its mapping does not fit. Fails if the plant cannot be read.
+    async fn refusals(&self, _device: &Assignment<Self>) -> Result<Vec<Refusal>, Refusal> {
+        Ok(Vec::new())
     }
 
     /// Ends the session that the lines have shared, if there is one.

@@ -224,7 +224,7 @@ fn unbound_name(
 impl ListedTwin {
     /// Extracts what the connector needs from a twin. The address and the model never come from readings, because any
     /// gateway could report attributes with those names.
-    fn of<P: Protocol>(twin: &Twin, now: SystemTime) -> Option<Self> {
+    pub(super) fn of<P: Protocol>(twin: &Twin, now: SystemTime) -> Option<Self> {
         let names = P::TERMS.attributes;
         let device = twin.device.as_ref()?;
         let text = |value: Option<&Value>| value.and_then(Value::text).unwrap_or_default().trim().to_owned();

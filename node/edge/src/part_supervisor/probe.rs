@@ -1,4 +1,5 @@
-//! A standby's test of whether it would do better than a holder that fails. It is that of `kvarter edge check`.
+//! A standby's test of whether it would do better than a holder that fails. It tries the connections as
+//! `kvarter edge check` does, but reads no plant.
 
 use std::thread::JoinHandle;
 use std::time::Duration;

@@ -33,6 +33,7 @@ pub(super) struct Report {
     pub(super) warnings: Vec<String>,
     /// Whether every request of the poll failed.
     pub(super) has_read_nothing: bool,
+    pub(super) lacks_watchdog: bool,
 }
 
 struct Reported {

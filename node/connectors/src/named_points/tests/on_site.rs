@@ -122,3 +122,65 @@ fn a_value_that_the_plant_rounds_after_showing_it_once_is_no_override() {
     bench.set("Speed", Sample::Good(60.5.into()));
     assert_eq!((bench.run(200), bench.condition().status), (Vec::new(), LineStatus::Ok));
 }
+
+const WATCHDOG: &str = "  watchdog: {point: Beat, timeout_s: 60}\n";
+
+/// Runs for `seconds`, and returns the number of heartbeats and the other writes.
+fn beats_and_writes(bench: &mut Bench, seconds: u64) -> (usize, Vec<String>) {
+    let (beats, writes): (Vec<_>, Vec<_>) = bench.run(seconds).into_iter().partition(|it| it.starts_with("Beat="));
+    (beats.len(), writes)
+}
+
+fn pump_stopped_by_its_speed() -> Bench {
+    let values = json!({ "Speed": 0.0, "Remote": false, "Beat": 0 });
+    let mut bench = Bench::new(&mapping(&format!("{PUMP}{WATCHDOG}"), false).unwrap(), &values);
+    bench.hold("speed", 80.0);
+    bench.run(100);
+    bench.set("Speed", Sample::Good(0.0.into()));
+    let (beats, writes) = beats_and_writes(&mut bench, 600);
+    assert!((29..=31).contains(&beats) && writes.is_empty(), "{beats} {writes:?}");
+    assert_eq!(bench.condition().status, LineStatus::Overridden);
+    bench
+}
+
+#[test]
+fn the_watchdog_is_fed_for_a_persons_value_until_the_plant_leaves_remote_control() {
+    let mut bench = pump_stopped_by_its_speed();
+    bench.set("Remote", Sample::Good(false.into()));
+    assert_eq!(bench.run(30), NOTHING);
+    bench.set("Remote", Sample::Good(true.into()));
+    assert_eq!(bench.run(200), NOTHING);
+}
+
+#[test]
+fn the_end_of_the_hold_returns_an_overridden_pump_to_local_control() {
+    let mut bench = pump_stopped_by_its_speed();
+    bench.release("speed", 80.0);
+    assert_eq!((bench.run(200), bench.answers.len()), (vec!["Remote=0".to_owned()], 1));
+}
+
+#[test]
+fn the_heartbeat_protects_a_caretakers_setpoint_until_an_operator_confirms() {
+    let text = "kind: building\nattributes:\n  temperatureSetpoint: {point: Setpoint, down: {release: 20}}\ndown:\n";
+    let mapping = mapping(&format!("{text}{WATCHDOG}"), false).unwrap();
+    let mut bench = Bench::new(&mapping, &json!({ "Setpoint": 20.0, "Beat": 0 }));
+    bench.hold("temperatureSetpoint", 18.0);
+    bench.run(100);
+    bench.set("Setpoint", Sample::Good(23.0.into()));
+    bench.run(30);
+    bench.release("temperatureSetpoint", 18.0);
+    let (beats, writes) = beats_and_writes(&mut bench, 600);
+    assert!((29..=31).contains(&beats) && writes.is_empty(), "{beats} {writes:?}");
+    assert_eq!(bench.answers.len(), 1);
+    bench.confirm();
+    assert_eq!(bench.run(200), NOTHING);
+}
+
+#[test]
+fn a_pump_that_is_stopped_while_its_server_restarts_is_not_started() {
+    let mut bench = running_pump(PUMP);
+    bench.controller.server_restarts.replace(1);
+    bench.set("Remote", Sample::Good(false.into()));
+    assert_eq!(bench.run(900), NOTHING);
+    assert_eq!(bench.condition().status, LineStatus::Overridden);
+}
