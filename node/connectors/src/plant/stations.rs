@@ -1,6 +1,7 @@
 //! Runs a station (a task) for each line, and gives the stations their devices, commands
 //! and desired values.
 
+mod member;
 mod records;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,16 +13,16 @@ use std::time::Duration;
 use futures::StreamExt as _;
 use futures::future::LocalBoxFuture;
 use futures::stream::FuturesUnordered;
-use kvarter_api::v1::{Kind, PlantRecord};
-use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
+use kvarter_api::v1::Kind;
+use kvarter_api::{Delivery, DeviceCommand, DeviceName};
 use kvarter_conventions::time::HOUR_MS;
 use kvarter_kit::counted;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, MissedTickBehavior, interval, timeout};
 use tokio_util::sync::CancellationToken;
 
+use self::member::Member;
 use super::condition::LineStatus;
-use super::leftovers::Sweep;
 use super::model::Held;
 use super::protocol::{Location, Protocol, Terms};
 use super::record::Remembered;
@@ -64,28 +65,6 @@ pub(super) struct Stations<'a, P: Protocol> {
     early_commands: Vec<Order>,
     /// Whether no device answered before the connector was restarted. The first listing passes this on to the devices.
     resumes_failure: bool,
-}
-
-struct Member<P: Protocol> {
-    /// The station to which the device was last assigned, and the device's index
-    /// there.
-    place: Option<(Rc<Station<P>>, usize)>,
-    /// The device's address and mapping, or `None` if it is currently not served.
-    assignment: Option<Assignment<P>>,
-    /// Whether the device should answer now: it is in service, and is not asleep in its silent hours.
-    is_expected: bool,
-    /// Whether the device had failed before the connector was restarted, and has not answered since.
-    has_failed_earlier: bool,
-    /// The device's desired values, each with the time of its delivery. They are kept in case the address changes,
-    /// because the cluster does not send them again.
-    holds: Vec<(DesiredSetting, Instant)>,
-    /// `None` until the device is first served.
-    remembered: Option<Remembered>,
-    /// What was `remembered` when that was last compared with `listed`.
-    stored: Option<Remembered>,
-    /// The record that the cluster has or is about to get. `None` if the device is not bound, and so cannot have one.
-    listed: Option<PlantRecord>,
-    sweep: Sweep<P>,
 }
 
 impl<'a, P: Protocol> Stations<'a, P> {
@@ -377,126 +356,4 @@ impl<'a, P: Protocol> Stations<'a, P> {
 
 fn not_served(Terms { title, address, attributes, .. }: Terms) -> String {
     format!("the {title} connector does not serve it: see its {address} and `{}`", attributes.error)
-}
-
-impl<P: Protocol> Default for Member<P> {
-    fn default() -> Self {
-        Self {
-            place: None,
-            assignment: None,
-            is_expected: false,
-            has_failed_earlier: false,
-            holds: Vec::new(),
-            remembered: None,
-            stored: None,
-            listed: None,
-            sweep: Sweep::new(Instant::now()),
-        }
-    }
-}
-
-impl<P: Protocol> Member<P> {
-    fn with_served<T>(&self, visit: impl FnOnce(&mut Served<P>) -> T) -> Option<T> {
-        self.place.as_ref().map(|(station, index)| station.with_served(*index, visit))
-    }
-
-    fn change(&self, change: impl FnOnce(&mut Served<P>)) {
-        if let Some((station, index)) = &self.place {
-            station.with_served(*index, change);
-            station.wake();
-        }
-    }
-
-    /// Returns attributes to local control without confirming that to the cluster. `has_ended` gets each desired value
-    /// with the time of its delivery.
-    fn end_holds(&mut self, has_ended: impl Fn(&DesiredSetting, Instant) -> bool) {
-        let ended: Vec<_> = self.holds.extract_if(.., |(hold, delivered_at)| has_ended(hold, *delivered_at)).collect();
-        for (DesiredSetting { attribute, value, .. }, _) in ended {
-            self.change(|served| served.steering().release(&attribute, &value, Instant::now()));
-        }
-    }
-
-    /// Passes a listing on to the served device. Without the lease, the record is that of the connector's other instance.
-    fn follow(&mut self, twin: &ListedTwin, has_lease: bool, now: Instant) {
-        let (Some((station, index)), Some(remembered)) = (&self.place, &mut self.remembered) else { return };
-        // A restored cluster stores the overrides of the latest backup before it delivers any hold.
-        let is_restored = self.holds.is_empty()
-            && !remembered.has_overrides()
-            && !twin.record.overridden.is_empty()
-            && Remembered::of(&twin.record).has_overrides();
-        station.with_served(*index, |served| {
-            remembered.follow(&twin.record, &mut served.device, now);
-            if !has_lease || is_restored {
-                *remembered = Remembered::of(&twin.record);
-                remembered.resume(&mut served.device, twin, now);
-                remembered.follow(&twin.record, &mut served.device, now);
-            }
-            served.device.on_listing(twin);
-        });
-        station.wake();
-        self.listed = twin.is_bound.then(|| twin.record.clone());
-        self.stored = None;
-    }
-
-    /// Takes over a failure from before the connector's restart, which silent hours must not excuse.
-    fn resume_failure(&mut self) {
-        self.is_expected = true;
-        self.has_failed_earlier = true;
-    }
-
-    /// Whether the device does not answer. An earlier failure counts until the first polls have shown its condition.
-    fn is_dead(&self) -> bool {
-        let found = self.with_served(|served| served.device.condition().map(|_| served.device.is_dead()));
-        found.flatten().unwrap_or(self.has_failed_earlier)
-    }
-
-    /// Whether a device that is in service should answer now. One that had failed before its silent hours began still
-    /// should, so that they clear no alarm.
-    fn should_answer(&self, is_dead: bool, is_in_silent_hours: bool) -> bool {
-        !is_in_silent_hours || (self.is_expected && is_dead)
-    }
-
-    fn is_gone(&self) -> bool {
-        self.assignment.is_none() && self.holds.is_empty() && self.with_served(|served| served.is_gone()) != Some(false)
-    }
-
-    /// Stops serving the device, and returns the equipment at its old address to local control.
-    fn leave(&mut self) {
-        if self.assignment.take().is_some() {
-            // The old place is released below, so its values must not count as held at the next one.
-            self.remembered.iter_mut().for_each(Remembered::forget_values);
-            self.change(|served| served.steering().leave(Instant::now()));
-        }
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-    use crate::modbus::protocol::Modbus;
-
-    #[test]
-    fn a_restart_in_silent_hours_excuses_no_earlier_failure() {
-        let mut member = Member::<Modbus>::default();
-        assert!(!member.is_dead() && !member.should_answer(true, true), "it may be asleep");
-        member.resume_failure();
-        assert!(member.is_dead() && member.should_answer(true, true), "it had failed");
-        assert!(!member.should_answer(false, true), "it has answered again");
-    }
-
-    #[test]
-    fn a_device_may_fall_asleep_in_its_silent_hours_but_they_excuse_no_earlier_failure() {
-        let mut member = Member::<Modbus>::default();
-        for (moment, is_dead, is_in_silent_hours, is_expected) in [
-            ("it works by day", false, false, true),
-            ("its silent hours begin", false, true, false),
-            ("it falls asleep", true, true, false),
-            ("it does not wake up", true, false, true),
-            ("the next night comes", true, true, true),
-            ("it answers again", false, true, false),
-        ] {
-            member.is_expected = member.should_answer(is_dead, is_in_silent_hours);
-            assert_eq!(member.is_expected, is_expected, "{moment}");
-        }
-    }
 }

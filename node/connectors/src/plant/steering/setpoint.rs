@@ -6,6 +6,7 @@
 mod comparison;
 mod lag;
 mod release;
+mod view;
 
 use std::time::Duration;
 
@@ -14,12 +15,13 @@ use kvarter_conventions::{Backoff, duration_text};
 use tokio::time::Instant;
 
 use self::lag::Lag;
+pub(super) use self::view::View;
 use super::Hold;
 use super::nature::{Nature, is_stop};
 use super::on_site::Evidence;
 use crate::observation::Refusal;
 use crate::plant::image::Image;
-use crate::plant::model::{Model, SharedOrder, is_near};
+use crate::plant::model::{SharedOrder, is_near};
 
 /// Pause between polls while waiting for a write to show in the plant.
 pub(super) const CHECK_PAUSE: Duration = Duration::from_secs(1);
@@ -29,13 +31,6 @@ pub(super) const CHECK_PAUSE_MAX: Duration = Duration::from_secs(5);
 const SETTLING: Duration = Duration::from_secs(5);
 /// Backoff from the second failure on. The first failure is retried at once, because the plant may just have rebooted.
 const BACKOFF: Backoff = Backoff { first: Duration::from_secs(5), max: Duration::from_secs(300) };
-
-/// The plant, as a poll has just shown it.
-pub(super) struct View<'a, I: Image> {
-    pub(super) model: &'a dyn Model<I>,
-    pub(super) image: &'a I,
-    pub(super) now: Instant,
-}
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Stage {
@@ -126,61 +121,6 @@ pub(super) struct Setpoint<I: Image> {
 struct Retry {
     failures: u32,
     at: Instant,
-}
-
-impl<I: Image> Clone for View<'_, I> {
-    fn clone(&self) -> Self {
-        *self
-    }
-}
-
-impl<I: Image> Copy for View<'_, I> {}
-
-impl<I: Image> View<'_, I> {
-    /// Keeps only those `writes` for a new value that the plant does not have already. Some devices apply a value only on
-    /// its last write, so for them that write is repeated whenever any other is needed.
-    fn needed_to_take(self, mut writes: Vec<I::Write>, has: impl Fn(&I::Write) -> bool) -> Vec<I::Write> {
-        let last = writes.last().filter(|last| self.model.applies_with_last_write() && has(last)).cloned();
-        writes.retain(|write| !has(write));
-        if !writes.is_empty() {
-            writes.extend(last);
-        }
-        writes
-    }
-
-    fn writes(self, attribute: &str, value: &Value, is_without_switches: bool) -> Result<Vec<I::Write>, Refusal> {
-        if is_without_switches {
-            self.model.take_without_switches(attribute, value, self.image)
-        } else {
-            self.model.take(attribute, value, self.image)
-        }
-    }
-
-    /// Returns whether the `writes` for `value` include a switch to remote control.
-    pub(super) fn has_switch(self, attribute: &str, value: &Value, writes: &[I::Write]) -> bool {
-        self.writes(attribute, value, true).is_ok_and(|own| writes.iter().any(|write| !own.contains(write)))
-    }
-
-    /// Returns whether the poll shows one of the switches that `value` needs as off.
-    pub(super) fn has_switch_off(self, attribute: &str, value: &Value) -> bool {
-        let mut writes = self.writes(attribute, value, false).unwrap_or_default();
-        writes.retain(|write| self.image.shown(write).is_some_and(|shown| shown != *write));
-        self.has_switch(attribute, value, &writes)
-    }
-
-    fn contains(self, write: &I::Write) -> bool {
-        self.image.contains(write)
-    }
-
-    /// Returns the polled contents for each of the `writes` whose place holds something other than what it
-    /// would write.
-    fn differences(self, writes: &[I::Write]) -> Vec<I::Write> {
-        writes.iter().filter_map(|write| self.image.shown(write).filter(|shown| shown != write)).collect()
-    }
-
-    fn is_complete(self) -> bool {
-        self.model.blocks().iter().all(|block| self.image.has_read(*block))
-    }
 }
 
 pub(super) fn outranked(attribute: &str) -> Refusal {
