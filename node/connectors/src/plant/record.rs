@@ -80,6 +80,8 @@ pub(super) struct Remembered {
     notes: Notes,
     equipment: KnownEquipment,
     is_answering: bool,
+    /// What `notes` were last built from. `None` if they must be built again.
+    standing: Option<Standing>,
     overridden: Vec<String>,
     /// Why the first of the leftovers is not released yet, once that has lasted a while.
     pub(super) left_behind: String,
@@ -109,7 +111,7 @@ impl Remembered {
         }
         let PlantRecord { identity, other_identity, overridden, left_behind, .. } = record.clone();
         let equipment = KnownEquipment { identity, other_identity, started: notes.started.clone() };
-        Self { notes, equipment, is_answering: false, overridden, left_behind }
+        Self { notes, equipment, is_answering: false, standing: None, overridden, left_behind }
     }
 
     /// Returns the record for the cluster. It is empty while there is nothing to remember.
@@ -137,6 +139,7 @@ impl Remembered {
     }
 
     pub(super) fn forget_values(&mut self) {
+        self.standing = None;
         self.notes.taken.values_mut().for_each(|value| *value = None);
     }
 
@@ -150,6 +153,7 @@ impl Remembered {
 
     /// Gives a new `device` what is known of its plant. What was written elsewhere becomes a leftover.
     pub(super) fn resume<P: Protocol>(&mut self, device: &mut PolledDevice<P>, twin: &ListedTwin, now: Instant) {
+        self.standing = None;
         let assignment = &device.assignment;
         let at = PlantAddress::of(twin, assignment);
         let notes = &mut self.notes;
@@ -197,16 +201,22 @@ impl Remembered {
     }
 
     pub(super) fn update<P: Protocol>(&mut self, device: &PolledDevice<P>) {
-        let Standing { taken, overrides, is_withdrawn } = &device.steering.standing;
+        let standing = &device.steering.standing;
+        let Standing { taken, overrides, is_withdrawn } = standing;
         let notes = &mut self.notes;
-        notes.taken = taken.iter().map(|(attribute, value)| (attribute.clone(), value.as_ref().map(to_json))).collect();
-        notes.overrides = overrides.iter().map(|(name, seen)| (name.clone(), printable(seen, CAUSE_BYTES))).collect();
-        notes.is_withdrawn = *is_withdrawn;
+        if self.standing.as_ref() != Some(standing) {
+            self.standing = Some(standing.clone());
+            notes.taken =
+                taken.iter().map(|(attribute, value)| (attribute.clone(), value.as_ref().map(to_json))).collect();
+            notes.overrides =
+                overrides.iter().map(|(name, seen)| (name.clone(), printable(seen, CAUSE_BYTES))).collect();
+            notes.is_withdrawn = *is_withdrawn;
+            let is_owed = |attribute: &str| taken.contains_key(attribute);
+            notes.undo = if taken.is_empty() { Vec::new() } else { P::undo(&device.assignment, is_owed) };
+        }
         notes.started.clone_from(&device.equipment.started);
-        let is_owed = |attribute: &str| taken.contains_key(attribute);
-        notes.undo = if taken.is_empty() { Vec::new() } else { P::undo(&device.assignment, is_owed) };
         let timeout = device.steering.timer.filter(|_| !taken.is_empty()).map(|timer| timer.timeout);
-        notes.timer = device.assignment.location.timer.clone().zip(timeout);
+        notes.timer = timeout.and_then(|timeout| Some((device.assignment.location.timer.clone()?, timeout)));
         notes.is_left_behind = !self.left_behind.is_empty();
         self.equipment.clone_from(&device.equipment);
         self.is_answering = device.condition().is_some() && device.is_healthy() && !device.steering.is_foreign;

@@ -75,14 +75,14 @@ impl<P: Protocol> Member<P> {
     pub(super) fn follow(&mut self, twin: &ListedTwin, has_lease: bool, now: Instant) {
         let (Some((station, index)), Some(remembered)) = (&self.place, &mut self.remembered) else { return };
         // A restored cluster stores the overrides of the latest backup before it delivers any hold.
-        let is_restored = self.holds.is_empty()
-            && !remembered.has_overrides()
-            && !twin.record.overridden.is_empty()
-            && Remembered::of(&twin.record).has_overrides();
+        let may_be_restored =
+            self.holds.is_empty() && !remembered.has_overrides() && !twin.record.overridden.is_empty();
+        let listed = (!has_lease || may_be_restored).then(|| Remembered::of(&twin.record));
+        let adopted = listed.filter(|listed| !has_lease || listed.has_overrides());
         station.with_served(*index, |served| {
             remembered.follow(&twin.record, &mut served.device, now);
-            if !has_lease || is_restored {
-                *remembered = Remembered::of(&twin.record);
+            if let Some(adopted) = adopted {
+                *remembered = adopted;
                 remembered.resume(&mut served.device, twin, now);
                 remembered.follow(&twin.record, &mut served.device, now);
             }
