@@ -31,7 +31,7 @@ use super::roster::{Assigner, Assignment, ListedTwin, Listing, Unserved};
 use super::station::{Served, Station};
 use super::turn::Rhythm;
 use super::uplink::{RECORD_PAUSE, Uplink};
-use crate::connector::{Kinds, ORDERS_MAX, Order};
+use crate::connector::{Kinds, Order};
 use crate::trace::OrderTrace;
 
 /// Upper bound for the random offset that shifts the polls of one server in time. It equals the longest poll interval.
@@ -61,8 +61,6 @@ pub(super) struct Stations<'a, P: Protocol> {
     /// When the last listing began.
     listed_at: Instant,
     waiting: WaitingOrders<Order>,
-    /// The commands for devices that were attached after the last listing, and that the next one may serve.
-    early_commands: Vec<Order>,
     /// Whether no device answered before the connector was restarted. The first listing passes this on to the devices.
     resumes_failure: bool,
 }
@@ -92,7 +90,6 @@ impl<'a, P: Protocol> Stations<'a, P> {
             faulty: BTreeMap::new(),
             listed_at: Instant::now(),
             waiting: WaitingOrders::new(),
-            early_commands: Vec::new(),
             resumes_failure,
         }
     }
@@ -115,9 +112,6 @@ impl<'a, P: Protocol> Stations<'a, P> {
                 () = lease.held(), if !has_lease => self.stations.values().for_each(|station| station.wake()),
                 Some(Listing { began_at, confirmed_cluster, twins }) = listings.recv() => {
                     self.follow(&twins, began_at);
-                    for order in std::mem::take(&mut self.early_commands) {
-                        self.accept(order);
-                    }
                     for order in self.waiting.on_listing(confirmed_cluster) {
                         self.accept(order);
                     }
@@ -281,9 +275,8 @@ impl<'a, P: Protocol> Stations<'a, P> {
         if let Delivery::Command(DeviceCommand { device, .. }) = &order.delivery
             && self.members.get(device).is_none_or(|member| member.assignment.is_none())
             && self.is_new(device)
-            && self.early_commands.len() < ORDERS_MAX
         {
-            return self.early_commands.push(order);
+            return self.waiting.push_early(order);
         }
         if !self.waiting.must_wait(&self.uplink.directory.client.cluster_id()) {
             return self.deliver(order.delivery, order.trace);
