@@ -121,7 +121,8 @@ impl TolerantTransport {
 }
 
 impl Transport for TolerantTransport {
-    /// Its callers only ask whether the connection has ended, so all other steps are reported alike.
+    /// Returns `Closed` once the connection has ended, and otherwise always `IncomingMessage`, even after sending. The
+    /// callers only check for `Closed`.
     async fn poll(&mut self) -> TransportPollResult {
         if self.end.is_none() {
             self.end = self.step().await.err();

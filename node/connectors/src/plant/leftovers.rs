@@ -74,7 +74,7 @@ impl<P: Protocol> Sweep<P> {
             *self = Self::new(now);
             return None;
         };
-        // The same equipment has moved to the present address, at which its places are released as usual.
+        // If the leftover's equipment now answers at the device's new address, the normal steering releases it there.
         let has_moved = first.at.equipment != equipment
             && !first.identity.is_empty()
             && first.identity == remembered.answering_identity();

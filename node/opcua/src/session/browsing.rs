@@ -16,7 +16,7 @@ use crate::{UaError, UaNodeId, UaReading};
 /// The most nodes in a tree, which is more than a person reads. A large plant is browsed from a lower node.
 const NODES_MAX: usize = 10_000;
 const REFERENCES_PER_ANSWER: u32 = 500;
-/// A server may answer with empty pages while it searches, but not for ever.
+/// Browsing gives up after this many empty pages. A server may send such pages while it is still searching.
 const EMPTY_PAGES_MAX: usize = 1000;
 /// The bit of `UserAccessLevel` that allows writing the value.
 pub(super) const CURRENT_WRITE: u8 = 2;
