@@ -42,6 +42,8 @@ enum Event {
     EmergencyStop,
     Release,
     PersonStops,
+    /// A person clears the order of a pump that stays under remote control.
+    PersonClearsOrder,
     OperatorConfirms,
     Outage {
         seconds: u32,
@@ -194,6 +196,7 @@ impl Town {
                 self.stopped_at = (!is_hidden && self.hold.is_some()).then_some(self.now);
                 self.may_be_overridden = true;
             }
+            Event::PersonClearsOrder => self.clear_order(),
             Event::OperatorConfirms if !self.record.overridden.is_empty() => self.confirm(),
             Event::PersonStops | Event::OperatorConfirms => {}
             Event::Outage { seconds } => self.interrupt(seconds, |town, is_on| town.plant.state().is_cut_off = is_on),
@@ -230,6 +233,20 @@ impl Town {
                 self.connectors.truncate(1);
             }
         }
+    }
+
+    /// Checks that the watchdog does not run out over a person's value, since the plant's own control would replace it.
+    fn clear_order(&mut self) {
+        self.run(200);
+        let is_followed = self.plant.state().runs() && self.record.overridden.is_empty();
+        if !is_followed || self.hold.is_none() || self.plant.state().may_lose_replies {
+            return;
+        }
+        self.plant.state().clear_order();
+        self.stopped_at = Some(self.now);
+        self.may_be_overridden = true;
+        self.run(200);
+        assert!(self.plant.state().is_remote(), "promise 25: the plant has fallen back over a person's value");
     }
 
     fn interrupt(&mut self, seconds: u32, switch: impl Fn(&mut Self, bool)) {
@@ -378,6 +395,7 @@ fn event() -> impl Strategy<Value = Event> {
         1 => Just(Event::EmergencyStop),
         1 => Just(Event::Release),
         3 => Just(Event::PersonStops),
+        2 => Just(Event::PersonClearsOrder),
         1 => Just(Event::OperatorConfirms),
         2 => (1..120_u32).prop_map(|seconds| Event::Outage { seconds }),
         1 => Just(Event::PlantRestarts),

@@ -103,6 +103,10 @@ impl State {
         self.points.remove("Remote");
     }
 
+    pub(super) fn clear_order(&mut self) {
+        self.points.remove("Order");
+    }
+
     pub(super) fn restart(&mut self) {
         self.has_lost_order = true;
         self.points.clear();
