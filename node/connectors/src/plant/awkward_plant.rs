@@ -34,6 +34,8 @@ const CASES: u32 = 256;
 const CHANGE_INTERVAL: Duration = Duration::from_mins(10);
 /// After this time with a working connection, the connector has seen and stored what happened at the plant.
 const NOTICE_TIME: Duration = Duration::from_secs(100);
+/// How long the connector may repeat a write whose reply was lost, including the timeout of that write.
+const REPEAT_TIME: Duration = Duration::from_secs(18);
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 enum Event {
@@ -192,6 +194,10 @@ impl Town {
                     .into_iter()
                     .chain(self.plant.state().lost_reply_at)
                     .any(|at| self.now < at + NOTICE_TIME);
+                // Repeating a write whose reply was lost is no change, unless a person acts within these seconds.
+                if self.plant.state().lost_reply_at.is_some_and(|at| self.now < at + REPEAT_TIME) {
+                    self.started_at = None;
+                }
                 self.plant.state().switch_to_local();
                 self.stopped_at = (!is_hidden && self.hold.is_some()).then_some(self.now);
                 self.may_be_overridden = true;

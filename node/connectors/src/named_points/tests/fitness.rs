@@ -123,7 +123,7 @@ async fn an_inspection_names_each_plant_that_does_not_fit_and_writes_nothing() {
     assert_eq!(
         Vec::from_iter(inspection.faults.iter().map(|fault| fault.cause.as_str())),
         [
-            "`plant` at storm/narrow: narrow.Beat: it holds only 0 to 255, and not 32767",
+            "`plant` at storm/narrow: narrow.Beat: it holds only 0 to 255, and not `32767`",
             "`plant` at storm/untimed: untimed.Beat: it is unknown"
         ]
     );

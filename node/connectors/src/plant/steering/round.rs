@@ -225,12 +225,13 @@ impl<I: Image> Steering<I> {
         if (self.is_spent && !hold.is_persons) || (is_overridden && !is_stop) {
             return None;
         }
-        // Handing the plant back now could stop a machine that the next attempt starts again.
-        let waits = setpoint.is_unanswered() && setpoint.is_current() && !setpoint.may_take(view.now);
+        // Handing the plant back now could stop a machine that the next attempt, or the next instance, starts again.
+        let may_take = self.has_lease && setpoint.may_take(view.now);
+        let waits = setpoint.is_unanswered() && setpoint.is_current() && !may_take;
         if setpoint.has(&hold.value) || waits || (setpoint.is_in_doubt() && !is_stop) {
             return Some(Vec::new());
         }
-        if !self.has_lease || !setpoint.may_take(view.now) {
+        if !may_take {
             return None;
         }
         if switches.is_in_use && !is_stop && view.has_switch_off(&setpoint.attribute, &hold.value) {
