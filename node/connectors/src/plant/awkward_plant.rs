@@ -224,6 +224,7 @@ impl Town {
                 );
             }
             Event::ClusterIsAway { does_person_stop } => {
+                let left_at = self.now;
                 self.connectors[0].has_lease = false;
                 self.run(5);
                 if does_person_stop {
@@ -231,6 +232,8 @@ impl Town {
                 }
                 self.run(120);
                 self.connectors[0].has_lease = true;
+                // The connector can store an override only now, so its time to notice a stop begins anew.
+                self.stopped_at = self.stopped_at.map(|at| if at + NOTICE_TIME < left_at { at } else { self.now });
             }
             Event::Failover => {
                 self.connectors[0].has_lease = false;
