@@ -28,7 +28,7 @@ const LINES_AT_ONCE: usize = 8;
 const KEY: &str = "mapping";
 
 pub(super) async fn run<S: PlantSource>(plants: Plants<S>, cluster: Option<(Client, DeviceName)>) -> Inspection {
-    let Plants { source, mappings, kinds, district } = plants;
+    let Plants { source, mappings, kinds, .. } = plants;
     let mappings: Vec<_> = mappings.into_iter().map(Arc::new).collect();
     let mut inspection = Inspection { faults: missing_watchdogs(&mappings), untested: Vec::new() };
     if !S::Protocol::DESCRIBES_POINTS {
@@ -38,7 +38,8 @@ pub(super) async fn run<S: PlantSource>(plants: Plants<S>, cluster: Option<(Clie
         let (client, connector) =
             cluster.context("its devices cannot be listed until the other faults are corrected")?;
         let keep = |twin: &Twin| ListedTwin::of::<S::Protocol>(twin, client.clock().now());
-        let listing = Box::pin(listing::list(&client, district.as_deref(), S::Protocol::filter(&connector), keep));
+        // The filter selects the connector's bound devices, which can be in any district.
+        let listing = Box::pin(listing::list(&client, None, S::Protocol::filter(&connector), keep));
         let mut twins = timeout(LISTING_TIMEOUT, listing).await.context("its devices cannot be listed")??;
         twins.sort_by_key(|(_, twin)| twin.registered_at);
         anyhow::Ok((source.open_beside_connector().await?, twins))
