@@ -37,6 +37,9 @@ impl Controller {
             return Ok(identity.clone());
         }
         let (identity, lifetime) = match self.identify().await {
+            Ok(ObjectId::THIS_DEVICE) => {
+                (Identity { device: Some(ObjectId::THIS_DEVICE), restart: None }, ANONYMOUS_FOR)
+            }
             Ok(device) => (Identity { device: Some(device), restart: self.restart(device).await }, REUSED_FOR),
             Err(error) if self.session.device.get().is_some() => return Err(error),
             Err(error @ RequestError::NotSent(_)) => return Err(error),
@@ -47,20 +50,25 @@ impl Controller {
         Ok(identity)
     }
 
-    /// Finds the identifier of the controller's device object.
+    /// Finds the identifier of the controller's device object. A controller that is evidently not the known one, but does
+    /// not name itself, gets [`ObjectId::THIS_DEVICE`], which no configured device has.
     ///
     /// Who-Is is the last resort. Many devices answer it with a broadcast, which reaches neither a container nor another
     /// subnet, and which loads the building's network.
     pub async fn identify(&self) -> Result<ObjectId, RequestError> {
-        if let Some(known) = self.session.device.get() {
+        let known = self.session.device.get();
+        if let Some(known) = known {
             match self.read_identifier(known).await {
-                Err(RequestError::Refused(refusal)) if refusal.is_lasting() => self.session.device.set(None),
+                Err(RequestError::Refused(refusal)) if refusal.is_lasting() => {}
                 outcome => return outcome,
             }
         }
         let device = match self.read_identifier(ObjectId::THIS_DEVICE).await {
             Ok(device) => device,
-            Err(error) => self.who_is().await.ok_or(error)?,
+            Err(error) => match self.who_is().await {
+                Some(device) => device,
+                None => return known.map(|_| ObjectId::THIS_DEVICE).ok_or(error),
+            },
         };
         self.session.device.set(Some(device));
         Ok(device)

@@ -35,6 +35,17 @@ async fn a_restart_and_another_device_at_the_address_are_noticed() {
 }
 
 #[tokio::test]
+async fn a_nameless_controller_in_place_of_a_known_one_is_another_device() {
+    let device = Device::start().await;
+    let controller = client().await.controller(&device.address(""), LONG);
+    assert_eq!(device.serving(device_with(1, 7), controller.identity()).await, Ok(identity(1, Some(7))));
+    skip(LONG).await;
+    let nameless = |request: &Received| (request.service != WHO_IS).then(|| request.error(1, 31));
+    let found = device.serving(nameless, controller.identity()).await;
+    assert_eq!(found.unwrap().device, Some(ObjectId::THIS_DEVICE));
+}
+
+#[tokio::test]
 async fn an_identity_is_reused_until_a_request_goes_unanswered() {
     let device = Device::start().await;
     let controller = client().await.controller(&device.address(""), LONG);
