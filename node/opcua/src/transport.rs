@@ -49,8 +49,10 @@ impl TolerantTransport {
         let mut reader = FramedRead::new(frames, TcpCodec::new(channel.secure_channel().read().decoding_options()));
         let hello = HelloMessage::new(&url, send_buffer_size, recv_buffer_size, max_message_size, max_chunk_count);
         writer.write_all(&hello.encode_to_vec()).await.map_err(|_broken| StatusCode::BadCommunicationError)?;
-        let Some(Ok(Message::Acknowledge(agreed))) = reader.next().await else {
-            return Err(StatusCode::BadConnectionClosed);
+        let agreed = match reader.next().await {
+            Some(Ok(Message::Acknowledge(agreed))) => agreed,
+            Some(Ok(Message::Error(refusal))) => return Err(refusal.error),
+            _ => return Err(StatusCode::BadConnectionClosed),
         };
         let chunk_bytes = agreed.receive_buffer_size as usize;
         if chunk_bytes < MIN_CHUNK_SIZE {

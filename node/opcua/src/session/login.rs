@@ -57,6 +57,8 @@ pub(super) struct ServerSession {
     /// The server's latest nonce, which the next activation signs.
     nonce: ByteString,
     idle_max: Duration,
+    /// Whether an attempt to activate it has got no answer.
+    is_doubted: bool,
 }
 
 impl Session {
@@ -99,11 +101,16 @@ impl Session {
     }
 
     async fn log_in(&mut self, terms: &Terms<'_>) -> Result<(), UaError> {
-        // The old session is tried only once, since some servers refuse it by closing the connection.
         let old = self.memory.session.lock().take();
         let is_resumed = match old.filter(|old| old.endpoint == terms.endpoint) {
-            Some(old) => match self.activate(terms, old).await {
-                Err(timeout @ UaError::Timeout(_)) => return Err(timeout),
+            Some(old) => match self.activate(terms, old.clone()).await {
+                Err(unanswered @ (UaError::Timeout(_) | UaError::Disconnected(_))) => {
+                    // The session gets only one more try, since some servers refuse it by closing the connection.
+                    if !old.is_doubted {
+                        *self.memory.session.lock() = Some(ServerSession { is_doubted: true, ..old });
+                    }
+                    return Err(unanswered);
+                }
                 activated => activated.is_ok(),
             },
             None => false,
@@ -125,7 +132,7 @@ impl Session {
         self.token = session.token.clone();
         self.idle_max = session.idle_max;
         self.application_uri.clone_from(&session.application_uri);
-        *self.memory.session.lock() = Some(ServerSession { nonce, ..session });
+        *self.memory.session.lock() = Some(ServerSession { nonce, is_doubted: false, ..session });
         Ok(())
     }
 }
@@ -206,6 +213,7 @@ impl<'a> Terms<'a> {
         let application_uri = signed_uri.unwrap_or_else(|| application_uri(&self.endpoint));
         self.check_application(&application_uri)?;
         Ok(ServerSession {
+            is_doubted: false,
             endpoint: self.endpoint.clone(),
             application_uri,
             token: created.authentication_token,
@@ -307,6 +315,9 @@ impl<'a> Terms<'a> {
     /// Many servers close the connection of a client that they do not trust, without a reason.
     fn channel_refusal(&self, error: RequestError) -> UaError {
         match error {
+            RequestError::Status(status) if status_name(status).starts_with("BadTcp") => {
+                UaError::Refused(status_name(status))
+            }
             RequestError::Status(status) => self.identity_refusal(status),
             RequestError::Failed(error) => error,
         }
