@@ -76,6 +76,11 @@ impl ObjectType {
         matches!(self.0, 0 | 3 | 13)
     }
 
+    /// Whether it is an analog, binary or multi-state output.
+    pub fn is_output(self) -> bool {
+        matches!(self.0, 1 | 4 | 14)
+    }
+
     fn named(text: &str) -> Option<Self> {
         if let Ok(number) = text.parse() {
             return (number <= TYPE_MAX).then_some(Self(number));

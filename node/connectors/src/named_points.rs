@@ -139,8 +139,12 @@ pub(crate) enum Part {
 pub(crate) struct PointFacts {
     /// The point's unit, as a symbol that [`kvarter_kit::unit`] knows.
     pub(crate) unit: Option<String>,
+    /// Whether the question for the unit has got no answer, so that values cannot be converted yet.
+    pub(crate) is_unit_unanswered: bool,
     /// The numbers that the point can hold. A boolean holds 0 to 1.
     pub(crate) range: Option<RangeInclusive<f64>>,
+    /// The numbers of normal operation. A release or a heartbeat may lie outside them.
+    pub(crate) usual_range: Option<RangeInclusive<f64>>,
     /// Whether the point holds texts instead of numbers.
     pub(crate) is_text: bool,
     /// Why the point cannot be written, if that is known without a write.

@@ -103,10 +103,11 @@ impl PointProtocol for Controllers {
         let references: Vec<_> = points.iter().flat_map(references_of).collect();
         let contents = self.client.controller(address, timeout).read(&references).await;
         let contents = contents.map_err(|error| request_error(address, error))?;
-        let samples = points.iter().zip(contents.as_chunks::<2>().0).map(|((_, part), [content, flags])| match part {
-            Part::Slot => sample::of_slot(content, flags, self.priority),
-            Part::Value | Part::Signal | Part::FormerSlot(_) => sample::of_value(content, flags),
-        });
+        let samples =
+            points.iter().zip(contents.as_chunks::<2>().0).map(|((object, part), [content, flags])| match part {
+                Part::Slot => sample::of_slot(**object, content, flags, self.priority),
+                Part::Value | Part::Signal | Part::FormerSlot(_) => sample::of_value(content, flags),
+            });
         Ok(samples.collect())
     }
 

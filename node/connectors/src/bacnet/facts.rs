@@ -41,10 +41,16 @@ pub(super) fn of_object(object: ObjectId, contents: &[Content]) -> PointFacts {
     let input_refusal = || "an input cannot be written, so use a value or an output object".to_owned();
     PointFacts {
         unit: symbol.filter(|symbol| is_unit(symbol)).map(str::to_owned),
+        is_unit_unanswered: properties(object).iter().zip(contents).any(is_unanswered_unit),
         range,
+        usual_range: None,
         is_text: matches!(stated(Property::PRESENT_VALUE), Some(Value::Text(_))),
         unwritable: object.object_type().is_input().then(input_refusal),
     }
+}
+
+fn is_unanswered_unit((property, content): (&Property, &Content)) -> bool {
+    *property == Property::UNITS && matches!(content, Err(Refusal::Unanswered))
 }
 
 /// Returns the numbers that the client can write to an object with this present value.
@@ -78,6 +84,13 @@ mod tests {
         let unit = |number| facts("AI:1", &[Value::Real(4500.0), Value::Enumerated(number)]).unit;
         assert_eq!([47, 62].map(unit), [Some("W".to_owned()), Some("°C".to_owned())]);
         assert_eq!([95, 104, 60_000].map(unit), [None, None, None]);
+    }
+
+    #[test]
+    fn a_unit_that_has_not_come_is_not_taken_for_none() {
+        let contents = [Ok(vec![Value::Real(4500.0)]), Err(Refusal::Unanswered), Ok(Vec::new()), Ok(Vec::new())];
+        assert!(of_object("AI:1".parse().unwrap(), &contents).is_unit_unanswered);
+        assert!(!facts("AI:1", &[Value::Real(4500.0)]).is_unit_unanswered);
     }
 
     #[test]

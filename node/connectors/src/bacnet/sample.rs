@@ -1,6 +1,6 @@
 //! Turns what a controller says of an object into a [`Sample`]. Pure.
 
-use kvarter_bacnet::{Content, Priority, PriorityArray, Reading, Refusal, RequestError, StatusFlags, Value};
+use kvarter_bacnet::{Content, ObjectId, Priority, PriorityArray, Reading, Refusal, RequestError, StatusFlags, Value};
 use serde_json::Value as Json;
 
 use crate::named_points::Sample;
@@ -20,7 +20,7 @@ pub(super) fn of_value(content: &Content, flags: &Content) -> Sample {
 }
 
 /// Takes the object's `priority-array` and `status-flags`.
-pub(super) fn of_slot(content: &Content, flags: &Content, priority: Priority) -> Sample {
+pub(super) fn of_slot(object: ObjectId, content: &Content, flags: &Content, priority: Priority) -> Sample {
     let array = match unless_empty(content) {
         Ok(values) => PriorityArray::new(values),
         Err(refusal) if refusal.is_unknown_property() => return Sample::NoSlot(refusal.to_string()),
@@ -31,10 +31,14 @@ pub(super) fn of_slot(content: &Content, flags: &Content, priority: Priority) ->
     // Whatever else fills the slot must not look like NULL, which would confirm a release.
     let own =
         array.slot(priority).map_or(Json::Null, |value| to_json(value).unwrap_or_else(|| value.to_string().into()));
-    let has_hand_switch = flags.as_deref().ok().and_then(StatusFlags::new).is_some_and(|flags| flags.is_overridden);
-    let higher = match array.above(priority) {
-        Some((slot, value)) => Some(format!("priority {slot} holds {value}")),
-        None => has_hand_switch.then(|| "a switch on the device decides".to_owned()),
+    let higher = match (array.above(priority), flags.as_deref().ok().and_then(StatusFlags::new)) {
+        (Some((slot, value)), _) => Some(format!("priority {slot} holds {value}")),
+        (None, Some(flags)) if flags.is_overridden => Some("a switch on the device decides".to_owned()),
+        // This flag disconnects an output from the equipment. A value object that has it still follows its slots.
+        (None, Some(flags)) if flags.is_out_of_service && object.object_type().is_output() => {
+            Some("the output is out of service".to_owned())
+        }
+        (None, _) => None,
     };
     Sample::Slot { own, higher }
 }
@@ -69,6 +73,10 @@ fn to_json(value: &Value) -> Option<Json> {
 mod tests {
     use super::*;
 
+    fn output() -> ObjectId {
+        "AO:1".parse().unwrap()
+    }
+
     fn flags(bits: [u8; 4]) -> Content {
         Ok(vec![Value::Bits(bits.map(|bit| bit == 1).to_vec())])
     }
@@ -93,14 +101,22 @@ mod tests {
     fn an_empty_list_in_place_of_a_value_makes_an_object_missing() {
         let empty = Ok(Vec::new());
         assert!(matches!(of_value(&empty, &empty), Sample::Missing(_)));
-        assert!(matches!(of_slot(&empty, &empty, Priority::DEFAULT), Sample::Missing(_)));
+        assert!(matches!(of_slot(output(), &empty, &empty, Priority::DEFAULT), Sample::Missing(_)));
     }
 
     #[test]
     fn an_unknown_object_is_not_taken_for_one_without_priorities() {
-        let sample = |class, code| of_slot(&Err(Refusal::Error { class, code }), &flags([0; 4]), Priority::DEFAULT);
+        let sample =
+            |class, code| of_slot(output(), &Err(Refusal::Error { class, code }), &flags([0; 4]), Priority::DEFAULT);
         assert!(matches!(sample(1, 31), Sample::Missing(_)));
         assert!(matches!(sample(2, 32), Sample::NoSlot(_)));
+    }
+
+    #[test]
+    fn an_output_that_is_out_of_service_is_overridden_and_a_value_is_not() {
+        let sample = |object| of_slot(object, &Ok(vec![Value::Null; 16]), &flags([0, 0, 0, 1]), Priority::DEFAULT);
+        assert!(matches!(sample(output()), Sample::Slot { higher: Some(_), .. }));
+        assert!(matches!(sample("AV:1".parse().unwrap()), Sample::Slot { higher: None, .. }));
     }
 
     #[test]
@@ -108,7 +124,7 @@ mod tests {
         let mut slots = vec![Value::Null; 16];
         slots[11] = Value::Real(f32::NAN);
         let higher = Some("a switch on the device decides".to_owned());
-        let sample = of_slot(&Ok(slots), &flags([0, 0, 1, 0]), Priority::DEFAULT);
+        let sample = of_slot(output(), &Ok(slots), &flags([0, 0, 1, 0]), Priority::DEFAULT);
         assert_eq!(sample, Sample::Slot { own: "NaN".into(), higher });
     }
 }

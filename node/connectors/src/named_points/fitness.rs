@@ -24,6 +24,18 @@ impl PointFacts {
             _ => Ok(()),
         }
     }
+
+    /// Fails if `codec` writes numbers that are too large for normal operation, such as percentages to a fraction.
+    fn check_scale(&self, codec: &Codec) -> Result<(), Refusal> {
+        let Some(usual) = &self.usual_range else { return Ok(()) };
+        let is_above = |content: &Json| magnitude(content).is_some_and(|number| number > *usual.end());
+        match codec.needed_contents(Some(usual)).find(is_above) {
+            Some(content) => {
+                Err(format!("it works from {} to {}, and not at {}", usual.start(), usual.end(), shown(&content)))
+            }
+            None => Ok(()),
+        }
+    }
 }
 
 impl PointModel {
@@ -34,6 +46,9 @@ impl PointModel {
         codec: &'c Codec,
         samples: &Samples,
     ) -> Result<Cow<'c, Codec>, Refusal> {
+        if samples.facts(point).is_some_and(|facts| facts.is_unit_unanswered) {
+            return Err(format!("{}: the plant has not answered the question for its unit", self.names[point]));
+        }
         let Some(unit) = samples.facts(point).and_then(|facts| facts.unit.as_deref()) else {
             return Ok(Cow::Borrowed(codec));
         };
@@ -69,10 +84,13 @@ impl PointModel {
         let mut refusals = Vec::new();
         let mut written: Vec<(usize, Vec<Json>)> = Vec::new();
         for target in mapping.attributes.values().flat_map(|binding| &binding.targets) {
-            let range = samples.facts(target.point).and_then(|facts| facts.range.as_ref());
+            let facts = samples.facts(target.point);
+            let range = facts.and_then(|facts| facts.range.as_ref());
             match self.codec_at(target.point, &target.codec, samples) {
                 Ok(codec) => {
-                    written.push((target.point, codec.needed_contents(range).chain(target.release.clone()).collect()))
+                    let cause = facts.and_then(|facts| facts.check_scale(&codec).err());
+                    refusals.extend(cause.map(|cause| format!("{}: {cause}", self.names[target.point])));
+                    written.push((target.point, codec.needed_contents(range).chain(target.release.clone()).collect()));
                 }
                 Err(refusal) => refusals.push(refusal),
             }

@@ -81,7 +81,8 @@ impl<T: PointProtocol> DevicePoints<T> {
         let equipment = client.equipment(&self.server, timeout).await?;
         let good_count = values.iter().filter(|sample| matches!(sample, Sample::Good(_))).count();
         let mut facts = Arc::clone(&self.last.borrow().facts);
-        if good_count > earlier_good_count || (good_count > 0 && equipment != self.last.borrow().equipment) {
+        let is_outdated = equipment != self.last.borrow().equipment || facts.iter().any(|it| it.is_unit_unanswered);
+        if good_count > earlier_good_count || (good_count > 0 && is_outdated) {
             facts =
                 Arc::<[PointFacts]>::from(client.describe(&self.server, &Vec::from_iter(&self.points), timeout).await?);
         }

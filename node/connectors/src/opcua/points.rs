@@ -120,8 +120,9 @@ fn sample(UaReading { value, status }: UaReading) -> Sample {
     }
 }
 
-fn facts(UaDescription { unit, range, is_text, unwritable }: UaDescription) -> PointFacts {
-    PointFacts { unit: unit.and_then(symbol), range, is_text, unwritable: unwritable.map(|cause| cause.to_string()) }
+fn facts(UaDescription { unit, range, usual_range, is_text, unwritable }: UaDescription) -> PointFacts {
+    let unwritable = unwritable.map(|cause| cause.to_string());
+    PointFacts { unit: unit.and_then(symbol), is_unit_unanswered: false, range, usual_range, is_text, unwritable }
 }
 
 /// A unit's code counts before its name, which may be translated.

@@ -3,7 +3,7 @@ use std::ops::RangeInclusive;
 
 use opcua::core::ResponseMessage;
 use opcua::types::{
-    AttributeId, BrowsePath, DataValue, EUInformation, NodeId, QualifiedName, Range, ReadValueId,
+    AttributeId, BrowsePath, DataValue, EUInformation, NodeId, QualifiedName, Range, ReadValueId, StatusCode,
     TranslateBrowsePathsToNodeIdsRequest, Variant, VariantScalarTypeId,
 };
 
@@ -18,13 +18,23 @@ use crate::{UaError, UaNodeId};
 const ATTRIBUTES: [AttributeId; 3] = [AttributeId::DataType, AttributeId::ValueRank, AttributeId::UserAccessLevel];
 /// The properties of an analog value (OPC 10000-8, 5.3.2).
 const PROPERTIES: [&str; 3] = ["EngineeringUnits", "InstrumentRange", "EURange"];
+/// Refusals that will pass. They must not count as the lack of a unit, which would leave values unconverted.
+const BUSY: [StatusCode; 5] = [
+    StatusCode::BadServerTooBusy,
+    StatusCode::BadTcpServerTooBusy,
+    StatusCode::BadResourceUnavailable,
+    StatusCode::BadOutOfMemory,
+    StatusCode::BadTimeout,
+];
 
 /// What a server states about a node. A node that it lacks has the default.
 #[derive(Clone, Debug, Default, PartialEq)]
 pub struct UaDescription {
     pub unit: Option<UaUnit>,
-    /// The range of the node's type, narrowed by its `InstrumentRange`, or without one by its `EURange`.
+    /// The range of the node's type, narrowed by its `InstrumentRange`.
     pub range: Option<RangeInclusive<f64>>,
+    /// The node's `EURange`, which is that of normal operation. A node may take values outside it.
+    pub usual_range: Option<RangeInclusive<f64>>,
     pub is_text: bool,
     pub unwritable: Option<Unwritable>,
 }
@@ -98,13 +108,13 @@ impl Session {
             data_type.filter(is_other).map(|other| Unwritable::OtherType(other.to_string()))
         };
         // Servers give 0 to 0 for a range that nobody has configured.
-        let stated =
-            [instrument_range, usual_range].into_iter().filter_map(structure::<Range>).find(|it| it.low < it.high);
-        let range = match (type_range, stated) {
-            (Some(own), Some(stated)) => Some(own.start().max(stated.low)..=own.end().min(stated.high)),
-            (own, stated) => own.or(stated.map(|stated| stated.low..=stated.high)),
+        let stated = |range| structure::<Range>(range).filter(|it| it.low < it.high).map(|it| it.low..=it.high);
+        let range = match (type_range, stated(instrument_range)) {
+            (Some(own), Some(stated)) => Some(own.start().max(*stated.start())..=own.end().min(*stated.end())),
+            (own, stated) => own.or(stated),
         };
-        Ok(UaDescription { unit: structure(unit).map(UaUnit::of), range, is_text, unwritable })
+        let usual_range = stated(usual_range);
+        Ok(UaDescription { unit: structure(unit).map(UaUnit::of), range, usual_range, is_text, unwritable })
     }
 
     /// Reads the [`PROPERTIES`] of each node. A property that a node lacks has no value.
@@ -114,10 +124,19 @@ impl Session {
             relative_path: [QualifiedName::new(0, name)].as_slice().into(),
         };
         let paths: Vec<_> = nodes.iter().flat_map(|node| PROPERTIES.map(|name| path(node, name))).collect();
-        let limit = *self.read_limit.lock();
+        let mut limit = *self.read_limit.lock();
         let mut found = Vec::with_capacity(paths.len());
-        for part in paths.chunks(limit) {
-            found.extend(self.in_turn(self.targets(part)).await.0?);
+        while let Some(part) = paths[found.len()..].chunks(limit).next() {
+            match self.in_turn(self.targets(part)).await.0 {
+                Ok(targets) => found.extend(targets),
+                // This service has a limit of its own (OPC 10000-5, 6.3.11).
+                Err(RequestError::Status(StatusCode::BadTooManyOperations)) if part.len() > 1 => limit = part.len() / 2,
+                // Small servers lack this service.
+                Err(RequestError::Status(status)) if !BUSY.contains(&status) => {
+                    found.resize(found.len() + part.len(), None)
+                }
+                Err(error) => return Err(error.into()),
+            }
         }
         let items: Vec<_> = found.iter().flatten().cloned().map(ReadValueId::new_value).collect();
         let mut values = self.read_apart(&items, Suspicion::New).await?.into_iter();
@@ -125,17 +144,15 @@ impl Session {
     }
 
     /// The node at the end of each path, if there is one.
-    async fn targets(&self, paths: &[BrowsePath]) -> Result<Vec<Option<NodeId>>, UaError> {
+    async fn targets(&self, paths: &[BrowsePath]) -> Result<Vec<Option<NodeId>>, RequestError> {
         let request =
             TranslateBrowsePathsToNodeIdsRequest { request_header: self.header(), browse_paths: Some(paths.to_vec()) };
-        let results = match self.send(request.into()).await {
-            Ok(ResponseMessage::TranslateBrowsePathsToNodeIds(response)) => response.results,
-            Ok(_) => None,
-            // Small servers lack this service.
-            Err(RequestError::Status(_)) => return Ok(vec![None; paths.len()]),
-            Err(RequestError::Failed(error)) => return Err(error),
+        let results = match self.send(request.into()).await? {
+            ResponseMessage::TranslateBrowsePathsToNodeIds(response) => response.results,
+            _ => None,
         };
-        let results = results.filter(|results| results.len() == paths.len()).ok_or_else(other_answer)?;
+        let results = results.filter(|results| results.len() == paths.len());
+        let results = results.ok_or_else(|| RequestError::Failed(other_answer()))?;
         Ok(results.into_iter().map(|result| Some(result.targets?.pop()?.target_id.node_id)).collect())
     }
 }

@@ -182,7 +182,7 @@ async fn a_description_has_the_unit_the_narrowest_range_and_the_reason_against_a
     assert_eq!(setpoint.unit.unwrap().code.as_deref(), Some("MQH"));
     assert_eq!((setpoint.range, setpoint.unwritable), (Some(0.0..=100.0), None));
     assert_eq!(power.unit.unwrap().code, None);
-    assert_eq!((power.range, power.unwritable), (Some(0.0..=15.0), Some(Unwritable::ReadOnly)));
+    assert_eq!((power.usual_range, power.unwritable), (Some(0.0..=15.0), Some(Unwritable::ReadOnly)));
     assert_eq!(remote, UaDescription { range: Some(0.0..=1.0), ..UaDescription::default() });
     assert_eq!(state, UaDescription { is_text: true, ..UaDescription::default() });
     assert_eq!(array.unwritable, Some(Unwritable::Array));

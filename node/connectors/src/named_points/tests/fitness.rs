@@ -48,6 +48,7 @@ fn a_point_that_cannot_take_what_is_written_is_named_at_the_first_poll_and_only_
     for (point, facts) in [
         ("Beat", PointFacts { range: Some(0.0..=255.0), ..PointFacts::default() }),
         ("Speed", PointFacts { range: Some(0.0..=1.0), ..PointFacts::default() }),
+        ("Speed", PointFacts { usual_range: Some(0.0..=1.0), ..PointFacts::default() }),
         ("Remote", PointFacts { is_text: true, ..PointFacts::default() }),
         ("Speed", PointFacts { unwritable: Some("it is an input".to_owned()), ..PointFacts::default() }),
     ] {
@@ -62,6 +63,18 @@ fn a_point_that_cannot_take_what_is_written_is_named_at_the_first_poll_and_only_
         assert!(!bench.run(30).iter().any(|write| write == "Speed=80" || write == "Remote=1"));
         bench.stop_in_emergency("speed", 0.0);
         assert!(bench.run(30).contains(&"Remote=1".to_owned()));
+    }
+}
+
+#[test]
+fn a_heartbeat_and_a_stop_may_lie_outside_the_usual_range() {
+    let text =
+        "kind: pump\nattributes:\n  speed: {point: Speed, down: {release: 0}}\ndown: {watchdog: {point: Beat}}\n";
+    for point in ["Beat", "Speed"] {
+        let mut bench = bench(text, point, PointFacts { usual_range: Some(60.0..=100.0), ..PointFacts::default() });
+        bench.run(6);
+        bench.hold("speed", 80.0);
+        assert!(bench.run(30).contains(&"Speed=80".to_owned()), "{point}: {:?}", bench.condition());
     }
 }
 
