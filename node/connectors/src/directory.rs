@@ -6,6 +6,7 @@
 
 mod claims;
 mod member;
+mod records;
 mod registration;
 
 use std::collections::{BTreeMap, HashMap, HashSet};
@@ -336,6 +337,11 @@ impl<'a> Directory<'a> {
     /// The devices whose records have to be compared with what the connector has seen, in any order.
     pub(crate) fn unsettled_members(&self) -> Vec<DeviceName> {
         self.members_where(|member| member.readings.overrides.is_unsettled).into_iter().map(|(name, _)| name).collect()
+    }
+
+    /// The devices whose records may not say yet where their orders go, in any order.
+    pub(crate) fn unnoted_members(&self) -> Vec<DeviceName> {
+        self.members_where(|member| member.readings.overrides.lacks_notes).into_iter().map(|(name, _)| name).collect()
     }
 
     /// Returns how to reach a device, or `None` if it is neither attached nor retired. It may still be attaching: see

@@ -353,9 +353,13 @@ impl Reported {
                 Some(Placement::Newest(placed)) => {
                     is_shifted |= placed > time;
                     time = placed;
-                    if !observation.is_uncertain {
-                        directory.with_readings(name, |last| last.overrides.observe(&attribute.name, &value, arrived));
-                    }
+                    directory.with_readings(name, |last| {
+                        if observation.is_uncertain {
+                            last.overrides.observe_uncertain(&attribute.name, &value, arrived);
+                        } else {
+                            last.overrides.observe(&attribute.name, &value, arrived);
+                        }
+                    });
                 }
                 Some(Placement::Late(lateness)) if lateness > SUSPECT_LATENESS => {
                     let notice = format!(

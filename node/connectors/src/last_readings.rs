@@ -63,8 +63,7 @@ impl LastReadings {
                 stored_us,
             })
         });
-        let record = twin.binding.as_ref().and_then(|binding| binding.plant.as_deref());
-        let overrides = record.map(Overrides::of).unwrap_or_default();
+        let overrides = Overrides::of_twin(twin);
         Self { readings: readings.collect(), expected: Expected::of(twin), overrides, ..Self::default() }
     }
 

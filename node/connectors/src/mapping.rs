@@ -10,6 +10,7 @@ mod down;
 mod file;
 mod idle;
 mod origin;
+mod retraction;
 mod rule;
 #[cfg(test)]
 mod tests;
@@ -31,6 +32,7 @@ pub(crate) use self::down::{DownRules, Downlink, Timing};
 use self::file::File;
 pub(crate) use self::idle::Transport;
 pub(crate) use self::origin::Origin;
+pub(crate) use self::retraction::Retraction;
 use self::time::TimeReader;
 pub(crate) use self::time::read_time;
 use self::topic::TopicPattern;

@@ -147,7 +147,11 @@ impl Connector for Mqtt {
         let points = || directory.steered_members().into_iter().filter_map(point_of).collect();
         tokio::select! {
             never = Box::pin(crate::points::declare(directory, points)) => match never {},
-            () = stay_connected(broker, twin, lease, &session) => Ok(publisher.answer().await?),
+            () = stay_connected(broker, twin, lease, &session) => {
+                publisher.answer().await?;
+                Box::pin(records::flush(directory, &publisher)).await;
+                Ok(())
+            }
             never = Box::pin(records::keep_current(directory, &publisher, lease)) => match never {},
             never = publisher.follow(lease) => match never {},
             never = publisher.take_orders(&mut orders) => match never {},

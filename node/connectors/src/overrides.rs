@@ -4,12 +4,15 @@
 //! *overridden* until an operator confirms the device. A restart of the device looks the same, since its messages give no
 //! evidence of one. `plant/steering/on_site.rs` has the counterpart for devices that are polled.
 
-use std::collections::BTreeSet;
+mod steered;
+
+use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Kind, PlantRecord, Value, ValueType};
+use kvarter_api::v1::{Kind, PlantRecord, Twin, Value, ValueType};
 use serde::{Deserialize, Serialize};
 
+use self::steered::{InheritedHold, Steered};
 use crate::plant::model::is_rounded;
 use crate::plant::steering::nature::Nature;
 
@@ -29,6 +32,13 @@ pub(crate) struct Overrides {
     left_behind: Option<String>,
     /// Whether the device's twin has to be read, because it may lack something or get a confirmation.
     pub(crate) is_unsettled: bool,
+    steered: Option<Box<Steered>>,
+    /// Whether the record may lack a change of `steered`.
+    pub(crate) lacks_notes: bool,
+    /// Empty after [`Self::resume`].
+    inherited: Vec<InheritedHold>,
+    /// Where an earlier process has sent the holds that the device may still follow, until the outbox has checked that.
+    pub(crate) owed: Option<Box<Steered>>,
 }
 
 /// The last message that a device was sent about one attribute.
@@ -54,12 +64,19 @@ enum Answer {
     Missing,
     Other,
     Confirmed,
+    /// The device has confirmed the value to an earlier process, and not yet to this one.
+    Inherited,
 }
 
-/// The contents of [`PlantRecord::notes`]. The connectors for plants use the same key.
+/// The contents of [`PlantRecord::notes`]. The connectors for plants read the first two keys too.
 #[derive(Default, Serialize, Deserialize)]
+#[serde(default)]
 struct Notes {
     confirmations: u64,
+    /// The overridden attributes, each with its cause.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    overrides: BTreeMap<String, String>,
+    steered: Option<Box<Steered>>,
 }
 
 impl SentValue {
@@ -73,10 +90,31 @@ impl SentValue {
 impl Overrides {
     /// Continues with what an earlier process has stored.
     pub(crate) fn of(record: &PlantRecord) -> Self {
-        let Notes { confirmations } = serde_json::from_str(&record.notes).unwrap_or_default();
+        let Notes { confirmations, steered, .. } = serde_json::from_str(&record.notes).unwrap_or_default();
         let overridden = record.overridden.iter().cloned().collect();
         // A record whose override has ended may still lack the status that says so.
-        Self { overridden, confirmations, is_unsettled: true, ..Self::default() }
+        let is_unsettled = !record.overridden.is_empty() || record.confirmations > 0;
+        Self { overridden, confirmations, is_unsettled, steered, ..Self::default() }
+    }
+
+    /// Also takes the holds that [`Self::resume`] continues.
+    pub(crate) fn of_twin(twin: &Twin) -> Self {
+        let record = twin.binding.as_ref().and_then(|binding| binding.plant.as_deref());
+        let mut overrides = record.map(Self::of).unwrap_or_default();
+        if overrides.steered.is_some() {
+            let desired = twin.desired.iter().map(|it| (&it.attribute, &it.value));
+            for (attribute, value) in desired.chain(twin.releases.iter().map(|it| (&it.attribute, &it.value))) {
+                let Some(value) = value.clone() else { continue };
+                let reported =
+                    twin.reported.iter().find(|it| it.attribute == *attribute).and_then(|it| it.value.clone());
+                overrides.inherited.push(InheritedHold { attribute: attribute.clone(), value, reported });
+            }
+        }
+        overrides
+    }
+
+    pub(crate) fn contains(&self, attribute: &str) -> bool {
+        self.overridden.contains(attribute)
     }
 
     pub(crate) fn is_overridden(&self) -> bool {
@@ -127,12 +165,20 @@ impl Overrides {
             order.answer = Answer::Confirmed;
             return;
         }
-        if in_force.is_some() && order.answer == Answer::Confirmed {
+        if in_force.is_some() && matches!(order.answer, Answer::Confirmed | Answer::Inherited) {
             self.overridden.insert(attribute.to_owned());
             self.unrecorded.insert(attribute.to_owned());
             self.is_unsettled = true;
         }
         order.answer = Answer::Other;
+    }
+
+    /// The same for a reading that may be old. It can show a change while no connector ran, but confirms nothing.
+    pub(crate) fn observe_uncertain(&mut self, attribute: &str, shown: &Value, arrived: Timestamp) {
+        let order = self.orders.iter().find(|it| it.attribute == attribute && it.answer == Answer::Inherited);
+        if order.and_then(|order| order.value.as_ref()).is_some_and(|sent| !sent.is_shown_as(shown)) {
+            self.observe(attribute, shown, arrived);
+        }
     }
 
     pub(crate) fn leave_behind(&mut self, cause: String) {
@@ -150,11 +196,13 @@ impl Overrides {
         self.overridden.extend(stored.overridden.iter().cloned());
         self.confirmations = stored.confirmations;
         self.left_behind.take_if(|cause| *cause == stored.left_behind);
-        let notes = Notes { confirmations: self.confirmations };
+        let cause = |attribute: &String| (attribute.clone(), format!("{attribute} was changed on site"));
+        let overrides = self.overridden.iter().map(cause).collect();
+        let notes = Notes { confirmations: self.confirmations, overrides, steered: self.steered.clone() };
         PlantRecord {
             overridden: self.overridden.iter().cloned().collect(),
             left_behind: self.left_behind.as_ref().unwrap_or(&stored.left_behind).clone(),
-            notes: serde_json::to_string(&notes).expect("it is a number"),
+            notes: serde_json::to_string(&notes).expect("its keys are texts"),
             ..stored.clone()
         }
     }

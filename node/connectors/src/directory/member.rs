@@ -77,6 +77,8 @@ impl Member {
             member.is_own = true;
             member.has_route = candidate.is_address_confirmed;
         }
+        let connector = naming.bindings.owner.connector.as_str();
+        member.readings.overrides.resume(&member.kind, connector, &member.address, &naming.levels);
         member
     }
 

@@ -51,7 +51,7 @@ pub(crate) struct Timing {
 
 /// The values of a template's placeholders. `Null` means that this message has no such value, and strings that use the
 /// placeholder are omitted.
-type Variables = BTreeMap<String, Json>;
+pub(super) type Variables = BTreeMap<String, Json>;
 
 impl Mapping {
     pub(crate) fn down_rules(&self) -> DownRules {
@@ -114,29 +114,54 @@ impl Mapping {
         attributes: impl Iterator<Item = &'v str>,
         timing: Timing,
     ) -> Result<Downlink, Refusal> {
+        self.release_sparing(address, attributes, |_| false, timing)?.ok_or_else(|| "its release is empty".to_owned())
+    }
+
+    /// Builds a release that writes no value into the attributes that are spared. Returns `None` if nothing is left.
+    pub(crate) fn release_sparing<'v>(
+        &self,
+        address: &Address,
+        attributes: impl Iterator<Item = &'v str>,
+        is_spared: impl Fn(&str) -> bool,
+        timing: Timing,
+    ) -> Result<Option<Downlink>, Refusal> {
         let release = self.own_release().ok_or("the connector's mapping has no `down.release`")?;
+        let mut variables = self.variables(address, timing);
+        let fields = self.release_fields(release, attributes, is_spared, &mut variables)?;
+        if fields.is_null() && release.message.is_none() {
+            return Ok(None);
+        }
+        let down = &self.file.down;
+        let place = release.fields.as_ref().or(down.fields.as_ref());
+        self.downlink(release.topic.as_ref().or(down.topic.as_ref()), place, fields, &variables).map(Some)
+    }
+
+    pub(super) fn release_fields<'v>(
+        &self,
+        release: &Release,
+        attributes: impl Iterator<Item = &'v str>,
+        is_spared: impl Fn(&str) -> bool,
+        variables: &mut Variables,
+    ) -> Result<Json, Refusal> {
         let places: Vec<_> = attributes.map(|attribute| (attribute, self.release_pointer(attribute))).collect();
         let names: Json = places.iter().map(|(_, pointer)| pointer.trim_start_matches('/')).collect();
-        let mut variables = self.variables(address, timing);
         variables.insert("attributes".to_owned(), names.clone());
         let mut fields = match &release.message {
-            Some(template) => fill(template, &variables)?.unwrap_or_default(),
+            Some(template) => fill(template, variables)?.unwrap_or_default(),
             None if release.values.is_empty() => nested("/attributes", names),
             None => Json::Null,
         };
-        for (attribute, pointer) in &places {
+        for (attribute, pointer) in places.iter().filter(|(attribute, _)| !is_spared(attribute)) {
             if let Some(value) = release.values.get(*attribute) {
                 merge(&mut fields, nested(pointer, value.clone()));
             }
         }
-        let down = &self.file.down;
-        let place = release.fields.as_ref().or(down.fields.as_ref());
-        self.downlink(release.topic.as_ref().or(down.topic.as_ref()), place, fields, &variables)
+        Ok(fields)
     }
 
     /// Returns the JSON pointer of `attribute` in a release, the message that returns a device to local control. The
     /// pointer comes from the attribute's last mapping rule, because earlier rules handle special values.
-    fn release_pointer(&self, attribute: &str) -> String {
+    pub(super) fn release_pointer(&self, attribute: &str) -> String {
         let rule = self.file.attributes.get(attribute).and_then(|rules| rules.0.last());
         rule.map_or_else(|| format!("/{attribute}"), |rule| rule.down_pointer().to_owned())
     }
@@ -147,6 +172,13 @@ impl Mapping {
         values: impl Iterator<Item = (&'v str, &'v Value)>,
         timing: Timing,
     ) -> Result<Downlink, Refusal> {
+        self.order(self.desired_fields(values)?, &self.variables(address, timing), timing)
+    }
+
+    pub(super) fn desired_fields<'v>(
+        &self,
+        values: impl Iterator<Item = (&'v str, &'v Value)>,
+    ) -> Result<Json, Refusal> {
         let mut fields = Json::Object(Map::new());
         for (attribute, value) in values {
             let desired = to_json(value);
@@ -160,7 +192,7 @@ impl Mapping {
             };
             merge(&mut fields, nested(&pointer, value));
         }
-        self.order(fields, &self.variables(address, timing), timing)
+        Ok(fields)
     }
 
     /// Builds the message for a command. If the mapping has no template for the command, it is sent as the attributes
@@ -199,7 +231,6 @@ impl Mapping {
         self.downlink(append_topic.or(down.topic.as_ref()), down.fields.as_ref(), fields, variables)
     }
 
-    /// Fills in the mapping's message template, and inserts `fields` at the given JSON pointer.
     fn downlink(
         &self,
         topic: Option<&String>,
@@ -207,21 +238,11 @@ impl Mapping {
         fields: Json,
         variables: &Variables,
     ) -> Result<Downlink, Refusal> {
-        let topic = fill_text(topic.ok_or("the connector's mapping has no `down.topic`")?, variables)?;
-        if topic.contains(['+', '#', '\0']) || topic.len() > usize::from(u16::MAX) {
-            return Err(format!("{} is no topic that one can publish to", quoted(&topic)));
-        }
-        let template = self.file.down.message.as_ref().unwrap_or(&Json::Null);
-        let mut message = fill(template, variables)?.unwrap_or_default();
-        let pointer = place.map_or("", |pointer| &pointer.0);
-        match message.pointer_mut(pointer) {
-            Some(place) => merge(place, fields),
-            None => merge(&mut message, nested(pointer, fields)),
-        }
-        Ok(Downlink { topic, message })
+        let topic = topic.ok_or("the connector's mapping has no `down.topic`")?;
+        assemble(topic, self.file.down.message.as_ref(), place.map_or("", |pointer| &pointer.0), fields, variables)
     }
 
-    fn variables(&self, address: &Address, Timing { now, deadline, until, .. }: Timing) -> Variables {
+    pub(super) fn variables(&self, address: &Address, Timing { now, deadline, until, .. }: Timing) -> Variables {
         let mut variables = Variables::from([("id".to_owned(), address.id.as_str().into())]);
         variables.extend(address.parts.iter().map(|(name, value)| (name.clone(), value.as_str().into())));
         let is_in_topic = self.changes("device") && self.topic.has_part("device");
@@ -243,6 +264,26 @@ impl Mapping {
     }
 }
 
+/// Fills in a topic and a message `template`, and inserts `fields` at the JSON `pointer`.
+pub(super) fn assemble(
+    topic: &str,
+    template: Option<&Json>,
+    pointer: &str,
+    fields: Json,
+    variables: &Variables,
+) -> Result<Downlink, Refusal> {
+    let topic = fill_text(topic, variables)?;
+    if topic.contains(['+', '#', '\0']) || topic.len() > usize::from(u16::MAX) {
+        return Err(format!("{} is no topic that one can publish to", quoted(&topic)));
+    }
+    let mut message = fill(template.unwrap_or(&Json::Null), variables)?.unwrap_or_default();
+    match message.pointer_mut(pointer) {
+        Some(place) => merge(place, fields),
+        None => merge(&mut message, nested(pointer, fields)),
+    }
+    Ok(Downlink { topic, message })
+}
+
 fn seconds(seconds: u32) -> Duration {
     Duration::from_secs(seconds.into())
 }
@@ -257,7 +298,7 @@ fn nested(pointer: &str, value: Json) -> Json {
 /// Replaces the placeholders, such as `{device}`, in all strings of the JSON `template`. A string that is only a
 /// placeholder takes the JSON type of its value. Returns `None` if `template` is a string with a placeholder whose
 /// value is null: such a string is omitted from the message.
-fn fill(template: &Json, variables: &Variables) -> Result<Option<Json>, Refusal> {
+pub(super) fn fill(template: &Json, variables: &Variables) -> Result<Option<Json>, Refusal> {
     let lacks_value = |name: &&str| variables.get(*name).is_some_and(Json::is_null);
     let filled = match template {
         Json::String(_) if names_in(template).iter().any(lacks_value) => return Ok(None),

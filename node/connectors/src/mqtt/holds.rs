@@ -162,8 +162,9 @@ impl Holds {
         self.of(subject).any(|it| it.progress == Progress::New && (it.hold.is_released || it.hold.is_persons))
     }
 
-    pub(super) fn is_stop_due(&self, subject: Subject) -> bool {
-        self.of(subject).any(|entry| entry.is_due() && entry.hold.is_emergency_stop)
+    /// Returns whether a value or release that satisfies `may_go` is due.
+    pub(super) fn has_due(&self, subject: Subject, may_go: impl Fn(&Hold) -> bool) -> bool {
+        self.of(subject).any(|entry| entry.is_due() && may_go(&entry.hold))
     }
 
     pub(super) fn is_taken(&self, attribute: &str) -> bool {

@@ -73,6 +73,8 @@ struct Recipient {
     /// Where the messages went when desired values last arrived from the cluster.
     address: Address,
     holds: Holds,
+    /// The attributes for which the device's record has been told where their values go.
+    noted: Vec<String>,
     /// The releases (returns to local control) that this connector has not yet confirmed to the cluster.
     releases: Vec<DesiredSetting>,
     /// The sending state of each of the device's two message types, indexed by `Subject`.
@@ -303,10 +305,15 @@ impl<'a> Outbox<'a> {
                 return Some(Err(refusal));
             }
         };
-        // A release waits too, since it could undo what the person on site has set.
-        let is_overridden = self.directory.is_overridden(device);
-        if is_overridden && !self.devices[device].holds.is_stop_due(subject) {
-            self.devices.get_mut(device)?.trace.fail("overridden");
+        let directory = self.directory;
+        let may_go = |hold: &Hold| on_site::may_send(directory, device, hold);
+        if !self.devices[device].holds.has_due(subject, may_go) {
+            let trace = &mut self.devices.get_mut(device)?.trace;
+            if directory.is_overridden(device) {
+                trace.fail("overridden");
+            } else {
+                trace.end();
+            }
             self.pause(device, subject, OFFLINE_PAUSE);
             return None;
         }
@@ -314,13 +321,21 @@ impl<'a> Outbox<'a> {
         let holds = &mut self.devices.get_mut(device)?.holds;
         let appends = subject == Subject::Values && holds.may_wait(Subject::Release, last_seen_at);
         let mut draft = holds.take(subject, last_seen_at, self.mapping.down_rules(), now)?;
-        draft.holds.retain(|hold| !is_overridden || hold.is_emergency_stop);
+        draft.holds.retain(may_go);
         self.note_draft(device, subject, &draft);
         let Draft { holds, deadline, until } = draft;
         let timing = Timing { now, deadline, until, appends };
         let values = holds.iter().map(|hold| (hold.attribute.as_str(), &hold.value));
         let downlink = match subject {
-            Subject::Release => self.mapping.release(&address, values.map(|(attribute, _)| attribute), timing),
+            Subject::Release => {
+                let is_spared = |attribute: &str| on_site::is_changed(directory, device, attribute);
+                let attributes = values.map(|(attribute, _)| attribute);
+                let release = self.mapping.release_sparing(&address, attributes, is_spared, timing).transpose();
+                if release.is_none() {
+                    self.finish_holds(device, subject, &Ok(()));
+                }
+                release?
+            }
             Subject::Values => self.mapping.desired(&address, values, timing),
         };
         Some(downlink.map(|downlink| (downlink, deadline)))
@@ -370,6 +385,9 @@ impl<'a> Outbox<'a> {
             Subject::Values => refusal.clone(),
         };
         self.count(device, &result.as_ref().copied().map_err(named));
+        if subject == Subject::Values && result.is_ok() {
+            self.note_places(device);
+        }
         let Some(recipient) = self.devices.get_mut(device) else { return };
         recipient.holds.settle(subject, result.is_ok(), time::of(self.directory.client.clock()));
         let lane = &mut recipient.lanes[subject as usize];

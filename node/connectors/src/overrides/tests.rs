@@ -100,3 +100,32 @@ fn what_was_left_behind_is_stored_once_so_that_an_operator_can_confirm_it() {
     assert_eq!(overrides.reconcile(&stored).left_behind, "no subscriber");
     assert_eq!(overrides.reconcile(&PlantRecord { confirmations: 1, ..PlantRecord::default() }).left_behind, "");
 }
+
+/// Returns a pump that had confirmed the speed 80 to the connector `pumps`, as a new process of `connector` finds it.
+fn inherited_pump(connector: &str) -> Overrides {
+    let notes = r#"{"steered": {"connector": "pumps", "address": {"id": "p", "parts": []},
+        "retractions": {"speed": {"place": 1}}}}"#;
+    let mut overrides = Overrides::of(&PlantRecord { notes: notes.to_owned(), ..PlantRecord::default() });
+    let hold = InheritedHold { attribute: "speed".to_owned(), value: 80.0.into(), reported: Some(79.0.into()) };
+    overrides.inherited.push(hold);
+    let address = crate::observation::Address { id: "p".to_owned(), parts: Vec::new() };
+    overrides.resume(&KINDS["pump"], connector, &address, &[]);
+    overrides
+}
+
+#[test]
+fn a_new_process_repeats_a_running_value_only_after_a_current_report_of_it() {
+    let mut pump = inherited_pump("pumps");
+    pump.observe_uncertain("speed", &80.0.into(), NOW);
+    assert_eq!([80.0, 40.0, 0.0].map(|speed| pump.withholds("speed", &speed.into())), [true, false, false]);
+    report(&mut pump, &[80.0]);
+    assert!(!pump.withholds("speed", &80.0.into()));
+    assert!(!inherited_pump("other").withholds("speed", &80.0.into()));
+}
+
+#[test]
+fn a_stop_that_has_waited_at_the_broker_is_an_override() {
+    let mut pump = inherited_pump("pumps");
+    pump.observe_uncertain("speed", &0.0.into(), NOW);
+    assert_eq!(pump.reconcile(&PlantRecord::default()).overridden, ["speed"]);
+}

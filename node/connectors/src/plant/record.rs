@@ -103,12 +103,7 @@ impl PlantAddress {
 impl Remembered {
     /// Notes that cannot be read count as none, since a later release may have written them.
     pub(super) fn of(record: &PlantRecord) -> Self {
-        let mut notes: Notes = serde_json::from_str(&record.notes).unwrap_or_default();
-        // The MQTT connector notes no address, and keeps its overrides only in `overridden`.
-        if !record.notes.is_empty() && notes.at == PlantAddress::default() {
-            let cause = |attribute: &String| (attribute.clone(), format!("{attribute} was changed on site"));
-            notes.overrides.extend(record.overridden.iter().map(cause));
-        }
+        let notes: Notes = serde_json::from_str(&record.notes).unwrap_or_default();
         let PlantRecord { identity, other_identity, overridden, left_behind, .. } = record.clone();
         let equipment = KnownEquipment { identity, other_identity, started: notes.started.clone() };
         Self { notes, equipment, is_answering: false, standing: None, overridden, left_behind }

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::convert::Infallible;
 use std::time::Duration;
 
-use kvarter_api::v1::{BindingState, DevicePlant, PlantRecord, Twin};
+use kvarter_api::v1::PlantRecord;
 use kvarter_api::{ApiError, DeviceCommand, DeviceName};
 use kvarter_conventions::last_part;
 use kvarter_trace::Span;
@@ -113,25 +113,8 @@ impl Uplink<'_> {
         if records.is_empty() {
             return;
         }
-        let client = self.directory.client;
-        let sending = async {
-            let twins = client.twins_following(&Vec::from_iter(records.keys().cloned())).await?;
-            let plant = |(name, twin): (DeviceName, Twin)| {
-                Some(DevicePlant { device: twin.device?.name, plant: Some(records.get(&name)?.clone()) })
-            };
-            client
-                .record_plants(&self.directory.owner.connector, &Vec::from_iter(twins.into_iter().filter_map(plant)))
-                .await
-        };
-        let refusal = match sending.await {
-            Ok(outcomes) => outcomes.into_iter().find(|it| it.state() == BindingState::Refused).map(|it| it.error),
-            Err(error) => Some(error.to_string()),
-        };
-        if let Some(refusal) = refusal {
-            self.directory
-                .health
-                .keep_notice("records", &format!("overrides and writes are not stored yet: {refusal}"));
-        }
+        let names = Vec::from_iter(records.keys().cloned());
+        self.directory.update_records(&names, |name, _| records.get(name).cloned()).await;
         self.records.borrow_mut().retain(|name, record| records.get(name) != Some(record));
     }
 

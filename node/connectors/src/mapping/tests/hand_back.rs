@@ -72,3 +72,36 @@ fn the_things_stack_gets_downlinks_slowly_and_keeps_a_release_that_waits() {
     assert_eq!(stack.down_pause(), Duration::from_millis(100));
     assert_eq!(mapping("format: things-stack\ndown: {rate_max: 0.5}").down_pause(), Duration::from_secs(2));
 }
+
+#[test]
+fn a_later_mapping_can_release_the_old_topic_without_a_stored_credential() {
+    let old = mapping("down: {topic: 'old/{device}/set', message: {key: secret}}");
+    let retraction = old.retraction(&lamp(), &kinds()["luminaire"], "dimmingLevel");
+    assert!(!serde_json::to_string(&retraction).unwrap().contains("secret"));
+    let new = mapping("down: {topic: 'new/{device}/set', message: {key: secret}}");
+    assert_ne!(new.place("dimmingLevel"), retraction.place);
+    let message = json!({ "key": "secret", "attributes": ["dimmingLevel"] });
+    assert_eq!(new.retract(&lamp(), &retraction), Ok(Downlink { topic: "old/lamp/release".to_owned(), message }));
+    let refusal = mapping("down: {message: {key: other}}").retract(&lamp(), &retraction).unwrap_err();
+    assert_eq!(refusal, "`down.message` has changed, and the earlier one is not stored");
+}
+
+#[test]
+fn another_field_is_another_place_and_another_factor_or_an_end_time_is_not() {
+    let place = |yaml| mapping(yaml).place("dimmingLevel");
+    let plain = place("format: json");
+    assert_ne!(place("attributes: {dimmingLevel: {pointer: /dimmingLevel, down: /dim}}"), plain);
+    assert_eq!(place("attributes: {dimmingLevel: {pointer: /dimmingLevel, factor: 2}}"), plain);
+    assert_eq!(place("down: {message: {until: '{until}'}}"), plain);
+}
+
+#[test]
+fn a_release_writes_no_value_over_a_change_on_site() {
+    let spared = |yaml| {
+        let release = mapping(yaml).release_sparing(&lamp(), ["dimmingLevel"].into_iter(), |_| true, timing());
+        release.unwrap().map(|downlink| downlink.message)
+    };
+    assert_eq!(spared("down: {release: {values: {dimmingLevel: 50}}}"), None);
+    let both = "down: {release: {message: {mode: auto}, values: {dimmingLevel: 50}}}";
+    assert_eq!(spared(both), Some(json!({ "mode": "auto" })));
+}

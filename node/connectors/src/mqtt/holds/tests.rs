@@ -158,9 +158,9 @@ fn an_attribute_is_unreleased_until_the_broker_has_taken_its_release() {
 fn an_emergency_stop_is_due_although_an_operator_has_sent_the_same_value() {
     let mut holds = Holds::default();
     holds.update(vec![of_person(0.0)], LORAWAN, at(0));
-    assert!(!holds.is_stop_due(Subject::Values));
+    assert!(!holds.has_due(Subject::Values, |hold| hold.is_emergency_stop));
     holds.take(Subject::Values, None, LORAWAN, at(0));
     holds.settle(Subject::Values, true, at(0));
     holds.update(vec![Hold { is_emergency_stop: true, ..of_person(0.0) }], LORAWAN, at(1));
-    assert!(holds.is_stop_due(Subject::Values));
+    assert!(holds.has_due(Subject::Values, |hold| hold.is_emergency_stop));
 }

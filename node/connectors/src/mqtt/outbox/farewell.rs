@@ -1,5 +1,6 @@
 //! Follows a held device to another address: the new one gets its desired values at once. The old one is handed back as
-//! a retired device is, with its kind's safe state or else a release.
+//! a retired device is, with its kind's safe state or else a release. The same applies to the place to which an earlier
+//! process has sent a hold, if the mapping or the address has changed since.
 
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Kind, Value};
@@ -9,7 +10,7 @@ use kvarter_kit::{printable, time};
 use super::on_site::OVERRIDDEN;
 use super::{Expiring, Outbox, Recipient};
 use crate::directory::Contact;
-use crate::mapping::Timing;
+use crate::mapping::{Retraction, Timing};
 use crate::observation::{Address, Refusal, quoted};
 
 /// Maximum length of the cause in a device's record.
@@ -26,6 +27,8 @@ pub(super) struct Farewell {
 enum LastOrder {
     Release(Vec<String>),
     SafeState(Vec<(String, Value)>),
+    /// What an earlier process has stored for an attribute.
+    Stored(String, Retraction),
 }
 
 /// Returns what hands the held `attributes` back. A release goes first, because it may concern the whole device.
@@ -52,6 +55,7 @@ impl Recipient {
         let mut left = None;
         if has_other_level || self.address.source_id() != address.source_id() {
             self.holds.renew_values();
+            self.noted.clear();
             let attributes: Vec<_> = self.holds.unreleased().map(str::to_owned).collect();
             if !attributes.is_empty() && (has_other_level || sensor_key(&self.address.id) != sensor_key(&address.id)) {
                 left = Some((self.address.clone(), attributes));
@@ -68,11 +72,40 @@ impl Recipient {
 impl Outbox<'_> {
     pub(super) fn follow_contact(&mut self, device: &DeviceName, contact: Contact) {
         let recipient = self.devices.entry(device.clone()).or_default();
-        let Some((address, attributes)) = recipient.follow(contact, &self.levels) else { return };
+        let left = recipient.follow(contact, &self.levels);
+        let owed = self.directory.with_readings(device, |last| last.overrides.owed.take()).flatten();
+        let Some((address, attributes)) = left else {
+            let Some(owed) = owed else { return };
+            let has_moved = !owed.is_at(&recipient.address, &self.levels);
+            for (attribute, retraction) in owed.retractions {
+                if has_moved || retraction.place != self.mapping.place(&attribute) {
+                    self.note_other_changes(device, [attribute.as_str()].into_iter());
+                    let order = LastOrder::Stored(attribute, retraction);
+                    self.farewells.push_back(Farewell { device: device.clone(), address: owed.address.clone(), order });
+                }
+            }
+            return;
+        };
         self.note_other_changes(device, attributes.iter().map(String::as_str));
         let orders = last_orders(self.directory.kind_of(device).as_deref(), attributes);
         let farewell = |order| Farewell { device: device.clone(), address: address.clone(), order };
         self.farewells.extend(orders.into_iter().map(farewell));
+    }
+
+    /// Notes for the device's record where its values have gone. The record changes only if that is a new place.
+    pub(super) fn note_places(&mut self, device: &DeviceName) {
+        let Some(Recipient { holds, noted, address, .. }) = self.devices.get_mut(device) else { return };
+        let Some(kind) = self.directory.kind_of(device) else { return };
+        let connector = self.directory.owner.connector.as_str();
+        for attribute in holds.unreleased() {
+            if noted.iter().all(|it| it != attribute) {
+                noted.push(attribute.to_owned());
+                let retraction = self.mapping.retraction(address, &kind, attribute);
+                self.directory.with_readings(device, |last| {
+                    last.overrides.note_place(connector, address, &self.levels, attribute, retraction);
+                });
+            }
+        }
     }
 
     /// Returns `None` if the message could end the hold of another connector, or of another device that has the
@@ -84,7 +117,9 @@ impl Outbox<'_> {
                 it.address.id == address.id && self.mapping.envelope(&it.address) == self.mapping.envelope(address);
             is_there && self.directory.is_member(name) && it.holds.unreleased().next().is_some()
         };
-        if self.directory.has_lost(device) || self.devices.iter().any(is_held_there) {
+        let is_of_other_mapping =
+            matches!(order, LastOrder::Stored(attribute, stored) if stored.place != self.mapping.place(attribute));
+        if self.directory.has_lost(device) || (!is_of_other_mapping && self.devices.iter().any(is_held_there)) {
             return None;
         }
         if self.directory.is_overridden(device) {
@@ -100,6 +135,7 @@ impl Outbox<'_> {
                 }
                 self.mapping.release(address, releasable, timing)
             }
+            LastOrder::Stored(_, retraction) => self.mapping.retract(address, retraction),
             LastOrder::SafeState(values) => {
                 let values = values.iter().map(|(attribute, value)| (attribute.as_str(), value));
                 self.mapping.desired(address, values, timing)
@@ -110,7 +146,10 @@ impl Outbox<'_> {
 
     /// A failed one is not repeated, since the hardware at an old address is usually gone. It may also still follow the
     /// hold, so the device has the alarm `not_handed_back` until an operator confirms it.
-    pub(super) fn finish_farewell(&self, Farewell { device, address, .. }: &Farewell, result: Result<(), Refusal>) {
+    pub(super) fn finish_farewell(&self, Farewell { device, address, order }: &Farewell, result: Result<(), Refusal>) {
+        if let LastOrder::Stored(attribute, retraction) = order {
+            self.directory.with_readings(device, |last| last.overrides.forget_place(address, attribute, retraction));
+        }
         let named = |refusal| format!("its old address {} was not handed back: {refusal}", quoted(&address.id));
         let result = result.map_err(named);
         if let Err(problem) = &result {

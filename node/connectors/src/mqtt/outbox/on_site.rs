@@ -1,11 +1,12 @@
-//! Holds back the messages for a device that is overridden on site, except an emergency stop, and notes what the other
+//! Holds back the values for a device that is overridden on site, except an emergency stop, and notes what the other
 //! devices are sent.
 
 use kvarter_api::v1::Value;
 use kvarter_api::{DeviceCommand, DeviceName};
 
 use super::{Lane, Outbox, Stage};
-use crate::mqtt::holds::{Draft, Subject};
+use crate::directory::Directory;
+use crate::mqtt::holds::{Draft, Hold, Subject};
 use crate::observation::Refusal;
 use crate::plant::steering::nature::is_stop;
 
@@ -17,8 +18,21 @@ pub(super) fn set_by(command: &DeviceCommand) -> impl Iterator<Item = (&String, 
     described.flat_map(|it| &it.sets).map(|(argument, attribute)| (attribute, command.arguments.get(argument)))
 }
 
+/// Whether `hold` may be sent now, although a person may be at the device.
+pub(super) fn may_send(directory: &Directory<'_>, device: &DeviceName, hold: &Hold) -> bool {
+    let must_wait = directory.with_readings(device, |last| {
+        last.overrides.is_overridden() || last.overrides.withholds(&hold.attribute, &hold.value)
+    });
+    hold.is_released || hold.is_emergency_stop || must_wait != Some(true)
+}
+
+/// Whether a person on site has changed `attribute`. A release must not write over that.
+pub(super) fn is_changed(directory: &Directory<'_>, device: &DeviceName, attribute: &str) -> bool {
+    directory.with_readings(device, |last| last.overrides.contains(attribute)) == Some(true)
+}
+
 impl Outbox<'_> {
-    /// Sends a device its releases and values again, after an operator has ended its override.
+    /// Sends a device its values again, after an operator has ended its override.
     pub(in crate::mqtt) fn resume(&mut self, device: &DeviceName) {
         let Some(recipient) = self.devices.get_mut(device) else { return };
         recipient.holds.renew_values();
