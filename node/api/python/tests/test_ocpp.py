@@ -119,6 +119,37 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
             await self.until(lambda it=station: it.limit_w() == 4_140)
             await self.until(lambda it=station: "chargingLimit" not in json.dumps(self.twin(it).get("releases")))
 
+    async def test_an_outlet_that_is_unavailable_on_site_stays_so_through_a_hold_and_a_crash(self) -> None:
+        station = self.stations[0]
+        async with station.connected(self.start_connector()):
+            await station.boot(now())
+            await self.kvarter(f"twin set {charger(station)} chargingLimit=6900")
+            await self.until(lambda: station.limit_w() == 6_900)
+            await station.notify(now(), "Unavailable")
+            self.connector.kill()
+        await self.kvarter(f"twin set {charger(station)} chargingLimit=8280")
+        await self.enterAsyncContext(station.connected(self.start_connector()))
+        await self.until(lambda: station.limit_w() == 8_280)
+        self.assertEqual(self.reported(station, "connectorStatus"), "Unavailable")
+        starting = {"ChangeAvailability", "RemoteStartTransaction", "Reset"}
+        self.assertEqual(starting & {action for action, _ in station.received}, set())
+
+    async def test_the_station_at_an_earlier_address_gets_no_later_limit(self) -> None:
+        old = self.stations[0]
+        new = Station("CP_new", "1.6", has_watts=True)
+        url = self.start_connector()
+        await self.enterAsyncContext(old.connected(url))
+        await old.boot(now())
+        await self.kvarter(f"twin bind {charger(old)} --connector garage/ocpp --address CP_new-1")
+        await self.kvarter(f"twin set {charger(old)} chargingLimit=6900")
+        await self.enterAsyncContext(new.connected(url))
+        await self.until(lambda: new.limit_w() == 6_900)
+        # The connector sends the limits after a boot, and then configures the meter.
+        old.settings["MeterValueSampleInterval"] = "900"
+        await old.call("BootNotification", charge_point_model="Simulated", charge_point_vendor="Kvarter")
+        await self.until(lambda: old.settings["MeterValueSampleInterval"] == "60")
+        self.assertIsNone(old.limit_w())
+
     async def test_a_fault_of_the_whole_station_raises_an_alarm_with_its_code(self) -> None:
         kind = await self.kvarter("kind get ev_charger --yaml")
         (self.data / "kind.yaml").write_text(kind.replace("Faulted for 10m", "Faulted"), encoding="utf-8")

@@ -9,6 +9,7 @@ use std::time::Duration;
 use futures::future::try_join_all;
 use jiff::SignedDuration;
 use kvarter_api::v1::Twin;
+use kvarter_conventions::sensor_key;
 use tokio::time::timeout;
 
 use super::{CLUSTER_TIMEOUT, Steering, SteeringError};
@@ -17,7 +18,7 @@ use crate::ocpp::allowance::{Allowance, Hold, RENEWAL};
 use crate::ocpp::outlet::{AcceptedLimit, OutletReport};
 use crate::ocpp::presence::OFFLINE;
 use crate::ocpp::profile::{ProfileForm, Recipient, Slot, Stack};
-use crate::ocpp::{Completion, call};
+use crate::ocpp::{Completion, call, station};
 
 /// Pause between two checks of a station's twins, unless a new desired value from the cluster triggers one earlier.
 const POLL_PAUSE: Duration = Duration::from_secs(30);
@@ -74,6 +75,11 @@ impl Steering<'_> {
                 link.station.state().releases.remove(&outlet);
                 continue;
             }
+            if self.has_left(outlet, &twin) {
+                let left = self.leave(outlet, &twin).await;
+                self.settle("the safe state of a former outlet", left)?;
+                continue;
+            }
             let release = releases.remove(&outlet);
             let span = traces.remove(&outlet).unwrap_or_default().dequeue();
             let followed = span.around(self.follow_twin(outlet, &twin, release.is_some())).await;
@@ -88,6 +94,27 @@ impl Steering<'_> {
         let until_end = next_end
             .map(|end| (end.duration_since(self.link.central.intake.now()) + END_GRACE).max(SignedDuration::ZERO));
         Ok(Some(until_end.map_or(POLL_PAUSE, |pause| pause.unsigned_abs().min(POLL_PAUSE))))
+    }
+
+    /// Whether `twin` has got another address than this station's `outlet`.
+    fn has_left(&self, outlet: u32, twin: &Twin) -> bool {
+        let key = |id: &str| sensor_key(id).replace('-', "");
+        let own = key(&station::address(&self.link.id, outlet).id);
+        twin.binding.as_ref().is_some_and(|binding| !binding.address.is_empty() && key(&binding.address) != own)
+    }
+
+    /// Gives an outlet that had a limit its safe state, and stops following `twin` for it.
+    async fn leave(&mut self, outlet: u32, twin: &Twin) -> Result<(), SteeringError> {
+        let link = self.link;
+        let had_limit = link.station.state().allowances.contains_key(&outlet);
+        if had_limit {
+            self.keep(outlet, Allowance::safe(twin, link.central.kind_safe_w)).await?;
+        }
+        let mut state = link.station.state();
+        state.allowances.remove(&outlet);
+        state.releases.remove(&outlet);
+        state.outlet(outlet).twin = None;
+        Ok(())
     }
 
     /// Applies one twin's charging limit to its outlet. If the twin has no limit, nothing is sent unless the cluster
