@@ -78,6 +78,7 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
         await flat.measure(now(), "EVConnected", 0)
         # The service rounds the 10 kW down.
         await self.until(lambda: [station.limit_w() for station in stations] == [0, 0, 9_867])
+        await self.until(lambda: all(station.limit_w(now() + HOUR) is not None for station in stations))
         self.assertEqual(sorted(station.limit_w(now() + HOUR) for station in stations), [0, 4_140, 4_140])
         for minutes in range(60):
             self.assertLessEqual(sum(it.limit_w(now() + timedelta(minutes=minutes)) for it in stations), 10_000)
@@ -133,6 +134,17 @@ class Ocpp(OnCluster, unittest.IsolatedAsyncioTestCase):
         self.assertEqual(self.reported(station, "connectorStatus"), "Unavailable")
         starting = {"ChangeAvailability", "RemoteStartTransaction", "Reset"}
         self.assertEqual(starting & {action for action, _ in station.received}, set())
+
+    async def test_a_paused_car_is_not_started_while_the_connector_tries_forms_of_profiles(self) -> None:
+        station = self.stations[0]
+        station.stack_level_max = 0
+        limits = []
+        station.accepts = lambda _profile: limits.append(station.limit_w()) is None
+        await self.enterAsyncContext(station.connected(self.start_connector()))
+        await station.boot(now())
+        await self.kvarter(f"twin set {charger(station)} chargingLimit=0")
+        await self.until(lambda: self.reported(station, "chargingLimit") == 0)
+        self.assertEqual({*limits, station.limit_w()}, {None, 0})
 
     async def test_the_station_at_an_earlier_address_gets_no_later_limit(self) -> None:
         old = self.stations[0]

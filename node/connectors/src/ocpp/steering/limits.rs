@@ -254,10 +254,13 @@ impl Steering<'_> {
         has_safe_state: bool,
     ) -> Result<(), SteeringError> {
         let Some(profiles) = recipient.profiles(allowance, form) else { return Ok(()) };
-        if !has_safe_state && let Some(safe) = profiles.safe {
-            self.request(safe).await?;
-        }
-        self.request(profiles.limit).await
+        let Some(safe) = profiles.safe.filter(|_| !has_safe_state) else { return self.request(profiles.limit).await };
+        // The safe state goes first, so that it is there when the limit expires, unless it would start or pause the car.
+        let pauses = |power_w: Option<f64>| power_w.is_some_and(|it| form.unit.rate(it, allowance.phases) == 0.0);
+        let is_alike = pauses(allowance.safe_w) == pauses(allowance.limit_w());
+        let [first, second] = if is_alike { [safe, profiles.limit] } else { [profiles.limit, safe] };
+        self.request(first).await?;
+        self.request(second).await
     }
 
     /// Also sends the limit as a `TxProfile`. Returns whether any earlier `TxProfile` has been replaced or removed.
