@@ -65,7 +65,7 @@ impl Punctuality {
             // An old refusal must not hide that files have stopped coming since.
             (Some((refused, earlier)), _) if missed.is_none() || self.explains_wait(refused) => {
                 let others = others_text(earlier);
-                let reason = printable(refused.short_refusal().unwrap_or_default(), REASON_BYTES - others.len());
+                let reason = printable(&refused.short_refusal().unwrap_or_default(), REASON_BYTES - others.len());
                 (Delivery::Refused, text::file_refused(printable(&refused.file, NAME_BYTES), reason + &others))
             }
             (_, Some(Cadence { every, .. })) => {

@@ -63,9 +63,18 @@ impl DeliveryRecord {
         Path::new(if self.refusal.is_some() { REFUSED } else { DONE }).join(with_id(name, &self.id))
     }
 
-    /// The first line of the reason for a refusal. The other lines quote rows, which do not belong in logs and alarms.
-    pub(super) fn short_refusal(&self) -> Option<&str> {
-        self.refusal.as_ref().map(|refusal| refusal.lines().next().unwrap_or_default())
+    /// The reason for a refusal, as far as it belongs in logs, alarms and the connector's twin, which every reader sees.
+    pub(super) fn short_refusal(&self) -> Option<String> {
+        self.refusal.as_deref().map(without_quotes)
+    }
+}
+
+/// Returns the first line of `reason` up to its first quotation. Even a quoted heading may be a household's row.
+fn without_quotes(reason: &str) -> String {
+    let line = reason.lines().next().unwrap_or_default();
+    match line.split_once('`') {
+        Some((start, _)) => format!("{start}… (`kvarter import deliveries` has the whole reason)"),
+        None => line.to_owned(),
     }
 }
 
@@ -182,6 +191,13 @@ fn fitted<'l>(lines: impl Iterator<Item = &'l str>) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_short_reason_for_a_refusal_has_no_text_of_the_file() {
+        let short = without_quotes("the file has no column `time`, only `70007`, `Holm`\nrow 2: `Holm`");
+        assert_eq!(short, "the file has no column … (`kvarter import deliveries` has the whole reason)");
+        assert_eq!(without_quotes("2 rows cannot be read\nrow 2: `Holm`"), "2 rows cannot be read");
+    }
 
     #[test]
     fn remarks_keep_their_lines_and_fit_their_attribute() {

@@ -271,7 +271,7 @@ impl<'a> Watcher<'a> {
                     counted(new, "new value")
                 ));
             }
-            None => health.count_refused(file, record.short_refusal().unwrap_or_default()),
+            None => health.count_refused(file, &record.short_refusal().unwrap_or_default()),
         }
         // A long backlog must not look like a lasting failure.
         self.report_health();
