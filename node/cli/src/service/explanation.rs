@@ -119,7 +119,7 @@ impl Explanation<'_> {
             _ if failed > 0 => share("has failed", failed, instances.len()),
             (0, _) if reports(REFUSED) => "makes requests that are refused".to_owned(),
             _ if self.service.inputs.is_empty() => "declares no inputs".to_owned(),
-            (0, _) if reports(PROBLEM) => "has its required inputs, but reports a problem".to_owned(),
+            (0, _) if reports(PROBLEM) => "reports a problem".to_owned(),
             (0, _) if self.lacks_all_readings() => "has its required inputs, but no current reading".to_owned(),
             (0, 0) if reports(FALLBACK) => "ready, with the fallback that is named below".to_owned(),
             (0, 0) => "ready".to_owned(),
