@@ -311,7 +311,8 @@ fn keep_order(scope: &mut Scope<'_, Maintenance>, order: &str, mut drifting: Vec
         let describe = |it: &Drifting<'_>| text::finding(it.device.name, &it.finding.text);
         let devices: Vec<String> = drifting.iter().map(describe).collect();
         let task = text::worn(first_of(&devices, DEVICES_NAMED));
-        order_work_on(scope, order, first.device, &task);
+        let subject = first.device.among(drifting.iter().map(|it| it.device), &[Battery::NAME, Solar::NAME]);
+        order_work_on(scope, order, subject, &task);
     }
 }
 

@@ -24,6 +24,12 @@ impl<'a> Subject<'a> {
         Self { name: device.name(), place: device.place(), kind: K::NAME, group: device.label(NOT_PERSONAL_LABEL) }
     }
 
+    /// For an order that names several devices: takes the labels of one among them that may be personal, if there is one.
+    pub(crate) fn among(self, mut all: impl Iterator<Item = Self>, personal_kinds: &[&str]) -> Self {
+        let personal = all.find(|other| personal_kinds.contains(&other.kind) && other.group.is_none());
+        personal.map_or(self, |Self { kind, group, .. }| Self { kind, group, ..self })
+    }
+
     /// Keeps the work order `name` with this `content`. The labels that people have given it stay.
     fn keep_order<S: Service>(self, scope: &mut Scope<'_, S>, name: &str, content: &[(&'static str, Value)]) {
         let mut labels = scope.find::<WorkOrder>(name).map(|order| order.labels().clone()).unwrap_or_default();

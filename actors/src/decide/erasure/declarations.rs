@@ -4,7 +4,7 @@
 
 use std::collections::BTreeSet;
 
-use kvarter_access::{copied_label, is_about_devices};
+use kvarter_access::{ORDER_KIND, copied_label, is_about_devices};
 use kvarter_conventions::{DeviceId, NOT_PERSONAL_LABEL};
 
 use super::{Finding, Removal, labels, named};
@@ -17,15 +17,18 @@ pub(super) fn find(state: &ShardState, catalog: &Catalog, past: &[PastErasure]) 
     if ids.is_empty() {
         return Vec::new();
     }
-    let names: BTreeSet<&str> = devices.flat_map(|device| &device.names).map(String::as_str).collect();
+    let names: BTreeSet<&str> = devices.clone().flat_map(|device| &device.names).map(String::as_str).collect();
+    let groups: BTreeSet<&String> = devices.map(|device| &device.group).collect();
     let copy = copied_label(NOT_PERSONAL_LABEL);
     let mut found = Vec::new();
     for twin in state.devices(DeviceNumber(0)) {
-        let has_label = |key: &str| twin.labels().contains_key(key);
-        if has_label(NOT_PERSONAL_LABEL) && ids.contains(&DeviceId::to_message(twin.id())) {
+        if twin.labels().contains_key(NOT_PERSONAL_LABEL) && ids.contains(&DeviceId::to_message(twin.id())) {
             found.push(removal(twin, NOT_PERSONAL_LABEL));
-        } else if has_label(&copy) && may_be_about(twin, catalog, &names) {
-            found.push(removal(twin, &copy));
+        } else if let Some(group) = twin.labels().get(&copy) {
+            // The record of an order does not list its devices as text, so all orders to the group lose the label.
+            if (twin.kind() == ORDER_KIND && groups.contains(group)) || names_one_of(twin, catalog, &names) {
+                found.push(removal(twin, &copy));
+            }
         }
     }
     let erased = |name: &str, id: u64| {
@@ -39,7 +42,7 @@ pub(super) fn find(state: &ShardState, catalog: &Catalog, past: &[PastErasure]) 
 }
 
 /// Whether `record` is a work order or an alarm that names one of the devices.
-fn may_be_about(record: TwinRef<'_>, catalog: &Catalog, names: &BTreeSet<&str>) -> bool {
+fn names_one_of(record: TwinRef<'_>, catalog: &Catalog, names: &BTreeSet<&str>) -> bool {
     let Some(kind) = catalog.kind(record.kind()) else { return false };
     if is_about_devices(&kind.name) {
         // The members of an alarm are a list in JSON, in which each name stands in quotes.

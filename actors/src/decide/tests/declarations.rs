@@ -51,7 +51,8 @@ fn a_device_that_is_declared_personal_loses_the_label_and_its_copies_even_if_it_
     shard.register(orders);
     let past = ["a/home", "a/gone"].map(|name| {
         let id = kvarter_conventions::DeviceId::to_message(shard.state.device_named(name).unwrap().id());
-        let personal_device = Some(message::PersonalDevice { id, names: vec![name.to_owned()] });
+        let personal_device =
+            Some(message::PersonalDevice { id, names: vec![name.to_owned()], group: "schools".to_owned() });
         message::PastErasure { personal_device, ..Default::default() }
     });
     shard.ask(retire("a/gone"));

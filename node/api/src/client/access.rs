@@ -66,9 +66,10 @@ impl Client {
         self.call(None, request).await
     }
 
-    /// Makes at most 1,000 devices personal again, also retired ones. Returns how many were not personal before.
-    pub async fn declare_personal(&self, devices: &[crate::DeviceName]) -> Result<u32, ApiError> {
-        let request = DeclarePersonalRequest { devices: devices.iter().map(ToString::to_string).collect() };
+    /// Makes at most 1,000 devices personal again, also retired ones. It takes full names or permanent ids, and returns
+    /// how many of the devices were not personal before.
+    pub async fn declare_personal(&self, devices: &[String]) -> Result<u32, ApiError> {
+        let request = DeclarePersonalRequest { devices: devices.to_vec() };
         Ok(self.call(None, request).await?.changed_count)
     }
 

@@ -6,7 +6,7 @@ use std::path::PathBuf;
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, KindClass};
 use kvarter_api::{Client, DeviceName};
-use kvarter_conventions::{NOT_PERSONAL_LABEL, short};
+use kvarter_conventions::{DeviceId, NOT_PERSONAL_LABEL, short};
 use kvarter_kit::output::{self, Output};
 use kvarter_kit::{counted, text_file, time};
 use serde_json::json;
@@ -34,9 +34,12 @@ sets and publishers select such devices by their group.")]
 pub(crate) struct Declaration {
     /// What the devices are
     decision: Decision,
-    /// DISTRICT/DEVICE. A list, or a filter such as --label, can replace them. A retired device can only be named
+    /// DISTRICT/DEVICE. A list, or a filter such as --label, can replace them. A filter selects no retired device
     #[arg(value_name = "DEVICE", value_parser = crate::device_name::parse)]
     names: Vec<DeviceName>,
+    /// With `personal`: the permanent id of a retired device whose name another one has now. Can be repeated
+    #[arg(long = "device-id", value_name = "ID")]
+    ids: Vec<DeviceId>,
     /// A file with one DISTRICT/DEVICE on each line
     #[arg(long, value_name = "FILE")]
     list: Option<PathBuf>,
@@ -54,21 +57,17 @@ impl Declaration {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let names = self.names()?;
         match self.decision {
-            Decision::Personal => self.declare_personal(names, client, output).await,
+            Decision::Personal => self.declare_personal(&names, client, output).await,
             Decision::NotPersonal => self.declare_not_personal(&names, client, output).await,
         }
     }
 
-    async fn declare_personal(
-        &self,
-        mut names: Vec<DeviceName>,
-        client: &Client,
-        output: Output,
-    ) -> anyhow::Result<()> {
+    async fn declare_personal(&self, names: &[DeviceName], client: &Client, output: Output) -> anyhow::Result<()> {
         ensure!(self.group.is_none(), "only devices that are not personal have a --group");
+        let mut names: Vec<String> = names.iter().map(ToString::to_string).collect();
+        names.extend(self.ids.iter().map(ToString::to_string));
         if names.is_empty() {
-            let devices = self.devices(&[], client).await?;
-            names = devices.iter().map(|device| device.name.parse()).collect::<Result<_, _>>()?;
+            names.extend(self.devices(&[], client).await?.into_iter().map(|device| device.name));
         }
         let mut changed = 0;
         for some in names.chunks(DEVICES_PER_REQUEST) {
@@ -78,6 +77,7 @@ impl Declaration {
     }
 
     async fn declare_not_personal(&self, names: &[DeviceName], client: &Client, output: Output) -> anyhow::Result<()> {
+        ensure!(self.ids.is_empty(), "only registered devices can be declared not personal: give their names");
         let new_group = || time::of(client.clock()).strftime("%Y%m%d-%H%M%S%.3f").to_string();
         let group = self.group.clone().unwrap_or_else(new_group);
         let mut devices = self.devices(names, client).await?;
@@ -111,7 +111,8 @@ impl Declaration {
                 names.insert(DeviceName::from_typed(line)?);
             }
         }
-        ensure!(names.is_empty() != self.query.is_all(), "name either devices, or a filter such as --label");
+        let is_named = !names.is_empty() || !self.ids.is_empty();
+        ensure!(is_named == self.query.is_all(), "name either devices, or a filter such as --label");
         Ok(Vec::from_iter(names))
     }
 

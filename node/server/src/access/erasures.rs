@@ -2,7 +2,7 @@
 //! repeat them. The list holds digests and names of records, never the erased data. `backup/later.rs` merges the lists
 //! of several backups.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use bytes::Bytes;
@@ -111,6 +111,16 @@ impl Access {
         if let Err(error) = self.note_erasures(&[entry]).await {
             tracing::error!(record, %error, "an erasure is not on the list, so a restore can bring its texts back");
         }
+    }
+
+    pub(crate) fn has_personal_devices(&self) -> bool {
+        Erasures::of(&self.cluster.meta()).entries.iter().any(|entry| entry.personal_device.is_some())
+    }
+
+    /// Drops the entries which say that the devices with these `ids` were declared personal.
+    pub(crate) async fn forget_personal_devices(&self, ids: &BTreeSet<u64>) -> Result<(), AccessError> {
+        let is_kept = |entry: &PastErasure| entry.personal_device.as_ref().is_none_or(|it| !ids.contains(&it.id));
+        self.change_erasures(|erasures| erasures.entries.retain(is_kept)).await
     }
 
     /// Repeats the erasures that a restore may have undone. Every node runs this, which is harmless.

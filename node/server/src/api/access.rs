@@ -3,7 +3,7 @@
 
 mod conversion;
 mod credentials;
-mod declarations;
+pub(crate) mod declarations;
 mod disclosure;
 mod erasure;
 mod explanation;

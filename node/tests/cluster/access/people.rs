@@ -33,6 +33,19 @@ async fn seen(program: &Program) -> Vec<&'static str> {
     listed
 }
 
+/// The meters about which `program` gets facts from the beginning of the feed, until a new lamp `last` is registered.
+async fn in_feed(cluster: &ProcessCluster, program: &Program, last: &str) -> Vec<&'static str> {
+    run(cluster, &format!("twin register {last} --kind luminaire")).await;
+    let from_beginning = SubscribeRequest { from_beginning: true, ..Default::default() };
+    let mut feed = program.client.subscribe(from_beginning).await.unwrap();
+    let mut devices = Vec::new();
+    while !devices.contains(&name(last).to_string()) {
+        devices.extend(timeout(TIMEOUT, feed.next()).await.unwrap().unwrap().facts.into_iter().map(|fact| fact.device));
+    }
+    let is_named = |meter: &&str| devices.contains(&name(&format!("quay/{meter}")).to_string());
+    ["house", "school", "college"].into_iter().filter(is_named).collect()
+}
+
 #[tokio::test(flavor = "multi_thread")]
 async fn a_role_covers_a_meter_only_if_its_grant_says_so_or_an_admin_has_declared_it_not_personal() {
     let cluster = town().await;
@@ -50,19 +63,13 @@ async fn a_role_covers_a_meter_only_if_its_grant_says_so_or_an_admin_has_declare
     assert!(!run_as(&reader.profile, "summaries show", true).await.contains("house"));
     assert!(run_failing(&cluster, "role explain client:reader read quay/house").await.contains("--about-people"));
 
-    run(&cluster, "twin register quay/last --kind luminaire").await;
-    let from_beginning = SubscribeRequest { from_beginning: true, ..Default::default() };
-    let mut feed = reader.client.subscribe(from_beginning).await.unwrap();
-    let mut devices = Vec::new();
-    while !devices.contains(&name("quay/last").to_string()) {
-        devices.extend(timeout(TIMEOUT, feed.next()).await.unwrap().unwrap().facts.into_iter().map(|fact| fact.device));
-    }
-    assert!(!devices.contains(&name("quay/house").to_string()), "{devices:?}");
+    assert_eq!(in_feed(&cluster, &reader, "quay/first").await, ["school"]);
 
     run(&cluster, "twin retire quay/house").await;
     run_as(&reader.profile, &format!("twin history quay/house {HISTORY}"), false).await;
     run(&cluster, "twin declare personal quay/school").await;
     assert_eq!(seen(&reader).await, [""; 0]);
+    assert_eq!(in_feed(&cluster, &reader, "quay/second").await, [""; 0]);
 
     run(&cluster, "twin declare not-personal quay/college").await;
     run(&cluster, "twin retire quay/college").await;
@@ -81,7 +88,8 @@ async fn a_meter_that_was_declared_personal_stays_so_in_a_restore_to_an_earlier_
     run(&cluster, "twin declare not-personal quay/house quay/school").await;
     let first = cluster.json(&["backup", place, "--unencrypted", "--json"]).await;
     run(&cluster, "twin move quay/house --to north --yes").await;
-    run(&cluster, "twin declare personal north/house").await;
+    run(&cluster, "twin declare personal north/house quay/school").await;
+    run(&cluster, "twin declare not-personal quay/school").await;
     cluster.command(&["backup", place, "--unencrypted"]).await;
     drop(cluster);
 

@@ -1,12 +1,13 @@
 //! The names and kinds of a shard's devices. A feed reader needs them because facts refer to devices only by number.
 
+use std::borrow::Cow;
 use std::sync::Arc;
 
 use fnv::FnvHashMap;
-use kvarter_access::Target;
+use kvarter_access::{Target, copied_label};
 use kvarter_actors::{Catalog, Kind, message};
 use kvarter_api::v1;
-use kvarter_conventions::{DeviceId, DeviceName};
+use kvarter_conventions::{DeviceId, DeviceName, NOT_PERSONAL_LABEL};
 
 use super::filter::Filter;
 
@@ -30,6 +31,14 @@ pub(crate) struct Identity {
     /// attribute counts as personal.
     hides_personal: bool,
     hides_reasons: bool,
+    /// Whether the twin was declared not personal when it was looked up, which is after the facts that are translated.
+    is_declared: bool,
+}
+
+/// Whether a twin with the label `key` is declared not personal, or is a record about such devices.
+pub(crate) fn is_declaration(key: &str) -> bool {
+    key.strip_suffix(NOT_PERSONAL_LABEL)
+        .is_some_and(|prefix| prefix.is_empty() || key == copied_label(NOT_PERSONAL_LABEL))
 }
 
 impl Identity {
@@ -45,7 +54,25 @@ impl Identity {
             passes: filter.passes(name, kind, labels),
             hides_personal: may_have_personal && !filter.shows_personal(target),
             hides_reasons: !filter.passes_reasons,
+            is_declared: labels.keys().any(|key| is_declaration(key)),
         }
+    }
+
+    /// The identity after `registered`. A declaration that has been withdrawn since does not count, so the past of a
+    /// personal device stays hidden.
+    pub(crate) fn after(
+        known: Option<&Self>,
+        registered: &message::DeviceRegistered,
+        catalog: &Catalog,
+        filter: &Filter,
+    ) -> Self {
+        let is_declared = known.is_some_and(|known| known.is_declared);
+        let mut labels = Cow::Borrowed(&registered.labels);
+        if !is_declared && labels.keys().any(|key| is_declaration(key)) {
+            labels.to_mut().retain(|key, _| !is_declaration(key));
+        }
+        let target = Target { name: &registered.name, kind: &registered.kind, labels: &labels };
+        Self { is_declared, ..Self::new(known.and_then(|known| known.id), target, catalog, filter) }
     }
 
     pub(crate) fn of_twin(twin: &message::Twin, catalog: &Catalog, filter: &Filter) -> Self {

@@ -14,7 +14,7 @@ use tonic::Status;
 
 use super::cursor::{Begin, Cursor};
 use super::filter::Filter;
-use super::identities::{Identities, Identity};
+use super::identities::{Identities, Identity, is_declaration};
 use super::translation::{Lookup, StreamDevices, Translation, assigns_ids, devices_of, streams_of};
 use crate::api::ask::{self, Question};
 use crate::api::{partition_check, status};
@@ -178,6 +178,14 @@ impl<'a> Reader<'a> {
         }
         if entries.iter().any(|entry| assigns_ids(&entry.facts)) {
             self.identities.clear();
+        }
+        // Whether a declaration still holds is known only from the present twin.
+        for logged in entries.iter().flat_map(|entry| &entry.facts.facts) {
+            if let Some(message::fact::Fact::DeviceRegistered(registered)) = &logged.fact
+                && registered.labels.keys().any(|key| is_declaration(key))
+            {
+                self.identities.remove(&registered.device);
+            }
         }
         let begin = entries.first().map_or(through, |first| first.index);
         let named = entries.iter().flat_map(|entry| devices_of(&entry.facts));

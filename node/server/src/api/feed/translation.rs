@@ -7,7 +7,6 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_access::Target;
 use kvarter_actors::message::{self, fact::Fact as Logged};
 use kvarter_actors::{Catalog, FeedEntry, ReadingMark};
 use kvarter_api::v1::{self, FeedMessage, Quality, fact};
@@ -132,10 +131,8 @@ impl<'a> Translation<'a> {
         if let Logged::DeviceRegistered(registered) = logged {
             // Remember the device even if the subscriber has seen this fact, because later facts refer to it.
             let (catalog, filter) = (self.lookup.catalog, self.lookup.filter);
-            let message::DeviceRegistered { name, kind, labels, .. } = registered;
-            let id = self.identities.get(&registered.device).and_then(|known| known.id);
-            self.identities
-                .insert(registered.device, Identity::new(id, Target { name, kind, labels }, catalog, filter));
+            let identity = Identity::after(self.identities.get(&registered.device), registered, catalog, filter);
+            self.identities.insert(registered.device, identity);
         }
         let moved_to = self.moved_to.take();
         if let Logged::DeviceDeparted(departure) = logged {

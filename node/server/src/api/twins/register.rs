@@ -5,12 +5,14 @@ mod check;
 use std::collections::{BTreeMap, BTreeSet};
 
 use futures::future::{join_all, try_join_all};
+use kvarter_access::Permission;
 use kvarter_actors::message::{self, Failure};
 use kvarter_api::v1::{BatchRegisterDevicesRequest, Device, DeviceRegistration, RegistrationOutcome};
 use kvarter_cluster::ShardId;
-use kvarter_conventions::DeviceName;
+use kvarter_conventions::{DeviceName, NOT_PERSONAL_LABEL};
 use tonic::Status;
 
+use crate::api::access::declarations;
 use crate::api::caller::Caller;
 use crate::api::conversion::{self, twin};
 use crate::api::{ask, links, outcome, status};
@@ -39,6 +41,9 @@ pub(crate) async fn register(
         .iter()
         .map(|device| DeviceRegistration { name: device.name.clone(), ..DeviceRegistration::default() })
         .collect();
+    let may_declare = caller.rights().allows_everywhere(Permission::Erase);
+    let declares: Vec<bool> =
+        devices.iter().map(|it| may_declare && it.labels.contains_key(NOT_PERSONAL_LABEL)).collect();
     let audited = caller.audit().items();
     let mut accepted = Vec::with_capacity(devices.len());
     for (place, device) in devices.into_iter().enumerate() {
@@ -86,6 +91,13 @@ pub(crate) async fn register(
             audited.note(&outcomes[place].name, outcome);
         }
     }
+    let declared = outcomes
+        .iter()
+        .zip(declares)
+        .filter(|(it, declares)| *declares && it.outcome() != RegistrationOutcome::Rejected);
+    let declared: Vec<_> = declared.map(|(it, _)| it.name.clone()).collect();
+    let noted = Box::pin(declarations::note_not_personal(caller, &declared)).await;
+    noted.map_err(|failed| outcome::of_part(failed, caller.writes()))?;
     Ok(outcomes)
 }
 
