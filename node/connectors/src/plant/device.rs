@@ -322,6 +322,10 @@ impl<P: Protocol> PolledDevice<P> {
     pub(crate) fn note_silence(&mut self, error: &RequestError, now: Instant) {
         self.silences = self.silences.saturating_add(1);
         self.resume_at = now + BACKOFF.longest(self.silences);
+        // A short power cut may cost only one reply.
+        if self.is_dead() || error.failure != Failure::Interrupted {
+            self.steering.note_evidence(Evidence::Ambiguous);
+        }
         if self.is_dead() {
             let is_fault = matches!(error.failure, Failure::NotAllowed | Failure::Misaddressed | Failure::WrongReply);
             let status = if is_fault { LineStatus::Failing } else { LineStatus::Unreachable };
@@ -329,7 +333,6 @@ impl<P: Protocol> PolledDevice<P> {
             self.poll = None;
             self.flawed_polls = 0;
             self.steering.may_have_rebooted = true;
-            self.steering.note_evidence(Evidence::Ambiguous);
             self.restart_discovery();
         }
     }
@@ -397,6 +400,9 @@ impl<P: Protocol> PolledDevice<P> {
         let override_on_site = model.override_on_site(&image);
         let unexplained = self.unexplained_sign(model, &image, now);
         let outage = model.outage(&image);
+        if self.steering.is_cut_off && outage.is_none() {
+            self.steering.retry_releases(now);
+        }
         self.steering.is_cut_off = outage.is_some();
         if outage.is_some() {
             self.steering.note_evidence(Evidence::Ambiguous);

@@ -31,6 +31,23 @@ fn only_a_fault_that_lasts_changes_the_status() {
 }
 
 #[test]
+fn a_stop_is_repeated_after_a_power_cut_that_costs_one_reply() {
+    let mut bench = Bench::new(CONTROL);
+    bench.hold(0);
+    bench.run(100);
+    bench.habit = Habit::Dead;
+    let reads = bench.reads;
+    while bench.reads == reads {
+        bench.run(1);
+    }
+    assert!(!bench.device.is_dead());
+    bench.habit = Habit::Normal;
+    bench.holding = [0; 3];
+    bench.run(30);
+    assert_eq!(bench.obeyed(), Some(0));
+}
+
+#[test]
 fn a_refused_block_is_named_and_the_others_are_reported_and_steered() {
     let mut bench = Bench::new(CONTROL);
     bench.habit = Habit::RefusesInputs;

@@ -93,6 +93,11 @@ impl<I: Image> Steering<I> {
         self.setpoints.iter_mut().for_each(|setpoint| setpoint.note_evidence(evidence));
     }
 
+    /// Ends the backoff of releases that have failed while the plant was cut off from its server.
+    pub(crate) fn retry_releases(&mut self, now: Instant) {
+        self.setpoints.iter_mut().for_each(|setpoint| setpoint.retry_release(now));
+    }
+
     /// Ends all overrides, and writes the desired values again, unless the next poll shows that remote control is not offered.
     pub(crate) fn end_overrides(&mut self, now: Instant) {
         self.standing.is_withdrawn = false;

@@ -120,6 +120,10 @@ impl<I: Image> Setpoint<I> {
         taken.iter().any(is_blank) && view.now < *self.blank_since.get_or_insert(view.now) + SETTLING
     }
 
+    pub(in crate::plant::steering) fn retry_release(&mut self, now: Instant) {
+        self.releasing.at = self.releasing.at.min(now);
+    }
+
     pub(super) fn fail_release(&mut self, cause: &str, now: Instant) {
         if self.releasing.fail(now) {
             let problem = format!("the release of {} fails: {cause}", self.attribute);
