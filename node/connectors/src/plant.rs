@@ -19,7 +19,7 @@ pub(crate) mod equipment;
 mod gaps;
 pub(crate) mod image;
 pub(crate) mod inspection;
-mod leftovers;
+pub(crate) mod leftovers;
 pub(crate) mod line;
 pub(crate) mod mapping;
 pub(crate) mod model;

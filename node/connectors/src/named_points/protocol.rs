@@ -175,6 +175,10 @@ impl<T: PointProtocol> Protocol for NamedPoints<T> {
         address.model(Arc::clone(&device.mapping)).undo(address.priority, is_owed)
     }
 
+    fn empties_own_slot(undo: &Undo) -> bool {
+        PointUndo::deserialize(&undo.write).is_ok_and(|write| matches!(write.part, Part::FormerSlot(_)))
+    }
+
     fn collision(device: &Assignment<Self>, earlier: &Assignment<Self>) -> Option<Refusal> {
         let (own, others) = (&device.location, &earlier.location);
         let shared_timer = if own.timer == others.timer { own.timer.as_ref() } else { None };

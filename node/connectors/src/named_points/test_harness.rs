@@ -57,6 +57,7 @@ pub(super) struct Controller {
     pub(super) refuses_writes: RefCell<bool>,
     /// How often the server in front of the controller has restarted.
     pub(super) server_restarts: RefCell<u32>,
+    priority: Option<u8>,
 }
 
 pub(super) struct Bench {
@@ -64,7 +65,7 @@ pub(super) struct Bench {
     pub(super) device: PolledDevice<Protocol>,
     pub(super) readings: Readings,
     pub(super) answers: Vec<Answer>,
-    now: Instant,
+    pub(super) now: Instant,
 }
 
 impl PointProtocol for Controller {
@@ -102,6 +103,10 @@ impl PointProtocol for Controller {
         if *self.refuses_writes.borrow() || (part == Part::Slot && !self.has(point)) {
             return Err(RequestError::new(Failure::Refused, UNKNOWN));
         }
+        if let Part::FormerSlot(priority) = part {
+            self.writes.borrow_mut().push((format!("{point}@{priority}"), value.clone()));
+            return Ok(());
+        }
         self.writes.borrow_mut().push((point.clone(), value.clone()));
         if let Some(Sample::Good(kept) | Sample::Slot { own: kept, .. }) = self.part(part).borrow_mut().get_mut(point) {
             *kept = match value.as_f64() {
@@ -113,6 +118,10 @@ impl PointProtocol for Controller {
             };
         }
         Ok(())
+    }
+
+    fn priority(&self) -> Option<u8> {
+        self.priority
     }
 
     async fn equipment(&self, (): &(), _: Duration) -> Result<Equipment, RequestError> {
@@ -163,6 +172,16 @@ impl Bench {
         let bench = Self { controller: Rc::default(), device, readings: Readings::default(), answers: Vec::new(), now };
         values.as_object().unwrap().iter().for_each(|(point, value)| bench.set(point, Sample::Good(value.clone())));
         bench
+    }
+
+    /// Replaces the device with that of a new process, which writes at `priority`.
+    pub(super) fn restart(&mut self, priority: u8) {
+        let protocol = NamedPoints(Rc::new(Controller { priority: Some(priority), ..Controller::default() }));
+        let Assignment { name, mapping, .. } = self.device.assignment.clone();
+        let twin = ListedTwin { kind: mapping.kind.clone(), address: "A".to_owned(), ..ListedTwin::default() };
+        let assignment = Assigner::new(&protocol, std::slice::from_ref(&mapping), &KINDS).assign(&name, &twin).unwrap();
+        let rhythm = Rhythm { start: self.now, offset: Duration::ZERO };
+        self.device = PolledDevice::new(assignment, twin.budget(mapping.as_ref()), rhythm, self.now);
     }
 
     pub(super) fn set(&self, point: &str, sample: Sample) {

@@ -2,6 +2,7 @@
 
 mod fitness;
 mod on_site;
+mod priority;
 
 use kvarter_api::v1::{ConnectorBinding, Device, Twin};
 use serde_json::{Value as Json, json};

@@ -37,7 +37,9 @@ impl PointModel {
                 add(point.clone(), part, release);
             }
             // Every write to a point with priorities fills the slot, also that of a switch or a watchdog.
-            if let Some(priority) = priority {
+            if let Some(priority) = priority
+                && part != Part::Value
+            {
                 add(format!("{point} at priority {priority}"), Part::FormerSlot(priority), &Json::Null);
             }
         }

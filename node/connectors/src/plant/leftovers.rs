@@ -33,7 +33,7 @@ pub(super) struct Errand<P: Protocol> {
 }
 
 /// The progress of a device's first leftover.
-pub(super) struct Sweep<P: Protocol> {
+pub(crate) struct Sweep<P: Protocol> {
     began_at: Instant,
     due_at: Instant,
     failures: u32,
@@ -58,17 +58,20 @@ impl<P: Protocol> Errand<P> {
 }
 
 impl<P: Protocol> Sweep<P> {
-    pub(super) fn new(now: Instant) -> Self {
+    pub(crate) fn new(now: Instant) -> Self {
         Self { began_at: now, due_at: now + FIRST_PAUSE, failures: 0, attempt: None }
     }
 
     /// Notes the result of an attempt that has ended, and returns the leftover that is due for another, if any.
     /// `equipment` is the present one's [`Protocol::equipment_name`].
-    pub(super) fn advance(&mut self, remembered: &mut Remembered, equipment: &str, now: Instant) -> Option<Leftover> {
+    pub(crate) fn advance(&mut self, remembered: &mut Remembered, equipment: &str, now: Instant) -> Option<Leftover> {
         match self.attempt.as_mut().map(|(_, result)| result.try_recv()) {
             Some(Err(TryRecvError::Empty)) => return None,
             Some(Ok(result)) => self.finish(result, remembered, now),
             Some(Err(TryRecvError::Closed)) | None => self.attempt = None,
+        }
+        if remembered.has_overrides() {
+            remembered.put_slots_first::<P>();
         }
         let Some(first) = remembered.leftovers().first().cloned() else {
             *self = Self::new(now);
@@ -83,8 +86,12 @@ impl<P: Protocol> Sweep<P> {
             self.finish(Ok(()), remembered, now);
             return None;
         }
-        // During an override, a release might overwrite what a person has set.
-        (now >= self.due_at && !remembered.has_overrides()).then_some(first)
+        (now >= self.due_at && remembered.may_sweep::<P>()).then_some(first)
+    }
+
+    /// Restarts the first pause. Call it while the connector may not write, since no hold reaches its new place then.
+    pub(crate) fn postpone(&mut self, now: Instant) {
+        self.due_at = now + FIRST_PAUSE;
     }
 
     /// Starts an attempt. `device` has the leftover's address, and `station` serves that.
@@ -94,7 +101,7 @@ impl<P: Protocol> Sweep<P> {
         self.attempt = Some((station, receiver));
     }
 
-    pub(super) fn finish(&mut self, result: Result<(), Refusal>, remembered: &mut Remembered, now: Instant) {
+    pub(crate) fn finish(&mut self, result: Result<(), Refusal>, remembered: &mut Remembered, now: Instant) {
         self.attempt = None;
         match result {
             Ok(()) => {

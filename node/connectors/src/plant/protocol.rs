@@ -60,6 +60,11 @@ pub(crate) trait Protocol: Sized + 'static {
     /// Returns the writes that release the device's switches, and those attributes for which `is_owed` holds, in order.
     fn undo(device: &Assignment<Self>, is_owed: impl Fn(&str) -> bool) -> Vec<Undo>;
 
+    /// Returns whether `undo` only empties a priority slot of the connector, and so cannot overwrite a person's value.
+    fn empties_own_slot(_undo: &Undo) -> bool {
+        false
+    }
+
     /// Returns whether two partners have a switch to remote control in common.
     fn share_switch(_one: &Assignment<Self>, _other: &Assignment<Self>) -> bool {
         false

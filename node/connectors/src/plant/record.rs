@@ -45,10 +45,10 @@ pub(super) struct PlantAddress {
 
 /// The writes that a plant is still owed from an earlier mapping or address.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub(super) struct Leftover {
+pub(crate) struct Leftover {
     pub(super) at: PlantAddress,
     pub(super) identity: String,
-    pub(super) writes: Vec<Undo>,
+    pub(crate) writes: Vec<Undo>,
     /// The timeout of a watchdog that nothing feeds any more, and that therefore releases the plant by itself.
     pub(super) timeout: Option<Duration>,
 }
@@ -76,7 +76,7 @@ struct Notes {
 
 /// A device's record, as this process has last updated it.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub(super) struct Remembered {
+pub(crate) struct Remembered {
     notes: Notes,
     equipment: KnownEquipment,
     is_answering: bool,
@@ -142,12 +142,32 @@ impl Remembered {
         !self.notes.overrides.is_empty()
     }
 
+    pub(crate) fn has_leftovers(&self) -> bool {
+        !self.notes.leftovers.is_empty()
+    }
+
+    /// Returns whether a leftover has writes that may be sent now. During an override, only the connector's own slots
+    /// are emptied, because any other release might overwrite what a person has set.
+    pub(super) fn may_sweep<P: Protocol>(&self) -> bool {
+        self.notes.leftovers.iter().any(|it| !self.has_overrides() || it.writes.iter().any(P::empties_own_slot))
+    }
+
+    /// Makes the writes that empty the connector's own slots the first leftover, if there are any.
+    pub(super) fn put_slots_first<P: Protocol>(&mut self) {
+        let leftovers = &mut self.notes.leftovers;
+        let Some(mixed) = leftovers.iter_mut().find(|it| it.writes.iter().any(P::empties_own_slot)) else { return };
+        let writes = mixed.writes.extract_if(.., |write| P::empties_own_slot(write)).collect();
+        let slots = Leftover { writes, ..mixed.clone() };
+        leftovers.retain(|leftover| !leftover.writes.is_empty());
+        leftovers.insert(0, slots);
+    }
+
     pub(super) fn leftovers(&mut self) -> &mut Vec<Leftover> {
         &mut self.notes.leftovers
     }
 
     /// Gives a new `device` what is known of its plant. What was written elsewhere becomes a leftover.
-    pub(super) fn resume<P: Protocol>(&mut self, device: &mut PolledDevice<P>, twin: &ListedTwin, now: Instant) {
+    pub(crate) fn resume<P: Protocol>(&mut self, device: &mut PolledDevice<P>, twin: &ListedTwin, now: Instant) {
         self.standing = None;
         let assignment = &device.assignment;
         let at = PlantAddress::of(twin, assignment);
@@ -155,6 +175,14 @@ impl Remembered {
         let is_same_equipment = notes.at.equipment == at.equipment;
         let mut writes = std::mem::take(&mut notes.undo);
         if is_same_equipment {
+            // After a change of the priority, the new slot is empty although the plant has lost nothing.
+            let switches = P::undo(assignment, |_| false);
+            let is_new = |new: &Undo| P::empties_own_slot(new) && !writes.contains(new) && !switches.contains(new);
+            for (attribute, value) in &mut notes.taken {
+                if P::undo(assignment, |name| name == attribute).iter().any(is_new) {
+                    *value = None;
+                }
+            }
             let present = P::undo(assignment, |_| true);
             writes.retain(|old| present.iter().all(|new| new.place != old.place));
         }
@@ -195,7 +223,7 @@ impl Remembered {
         self.notes.confirmations = record.confirmations;
     }
 
-    pub(super) fn update<P: Protocol>(&mut self, device: &PolledDevice<P>) {
+    pub(crate) fn update<P: Protocol>(&mut self, device: &PolledDevice<P>) {
         let standing = &device.steering.standing;
         let Standing { taken, overrides, is_withdrawn } = standing;
         let notes = &mut self.notes;

@@ -55,6 +55,11 @@ pub(super) struct Served<P: Protocol> {
     /// The index of the first device that has the same watchdog. That may be this device itself.
     timer: usize,
     releases: Vec<DesiredSetting>,
+    /// The releases that the plant has taken, and that are not confirmed to the cluster yet.
+    released: Vec<DesiredSetting>,
+    /// Whether the plant may still follow a leftover. No release is confirmed meanwhile, so that the cluster raises
+    /// `not_handed_back` if that lasts, also for a retired device.
+    pub(super) withholds_releases: bool,
     commands: Vec<(DeviceCommand, OrderTrace)>,
     /// The trace of the device's desired values.
     pub(super) trace: OrderTrace,
@@ -99,6 +104,8 @@ impl<P: Protocol> Station<P> {
             partners,
             timer,
             releases: Vec::new(),
+            released: Vec::new(),
+            withholds_releases: false,
             commands: Vec::new(),
             trace: OrderTrace::default(),
             shown: None,
@@ -359,12 +366,14 @@ impl<P: Protocol> Served<P> {
     pub(super) fn abandon(&mut self) {
         self.steering().abandon();
         self.releases.clear();
+        self.released.clear();
         self.commands.clear();
     }
 
     pub(super) fn accept_setting(&mut self, setting: &DesiredSetting) {
         let DesiredSetting { attribute, value, until, priority, .. } = setting;
         self.releases.retain(|release| release.attribute != *attribute);
+        self.released.retain(|release| release.attribute != *attribute);
         if setting.is_released {
             self.releases.push(setting.clone());
             self.steering().release(attribute, value, Instant::now());
@@ -397,7 +406,7 @@ impl<P: Protocol> Served<P> {
     /// Returns whether the device is no longer served here, and has no return to local control left to write or to
     /// confirm to the cluster.
     pub(super) fn is_gone(&self) -> bool {
-        self.device.steering.has_left() && self.releases.is_empty()
+        self.device.steering.has_left() && self.releases.is_empty() && self.released.is_empty()
     }
 
     pub(super) fn shows_fault(&self) -> bool {
@@ -432,14 +441,16 @@ impl<P: Protocol> Served<P> {
         for answer in std::mem::take(&mut self.device.steering.answers) {
             match answer {
                 Answer::Released(attribute) => {
-                    let confirmed = self.releases.extract_if(.., |release| release.attribute == attribute);
-                    confirmed.for_each(|release| uplink.directory.gateway.confirm_release(&release));
+                    self.released.extend(self.releases.extract_if(.., |release| release.attribute == attribute));
                 }
                 Answer::Completed(id, result) => {
                     let completed = self.commands.extract_if(.., |(command, _)| command.id == id);
                     completed.for_each(|(command, _)| uplink.complete(command, result.clone()));
                 }
             }
+        }
+        if !self.withholds_releases {
+            self.released.drain(..).for_each(|release| uplink.directory.gateway.confirm_release(&release));
         }
     }
 

@@ -229,6 +229,7 @@ impl<'a, P: Protocol> Stations<'a, P> {
             return member.follow(twin, self.uplink.lease.is_held(), now);
         }
         member.leave();
+        member.withhold_releases(false);
         let index = station.add(assignment.clone(), twin.budget(assignment.mapping.as_ref()));
         let remembered = member.remembered.get_or_insert_with(|| Remembered::of(&twin.record));
         station.with_served(index, |served| remembered.resume(&mut served.device, twin, now));

@@ -91,6 +91,18 @@ impl<P: Protocol> Member<P> {
         station.wake();
         self.listed = twin.is_bound.then(|| twin.record.clone());
         self.stored = None;
+        self.withhold_releases(self.has_leftovers());
+    }
+
+    pub(super) fn has_leftovers(&self) -> bool {
+        self.remembered.as_ref().is_some_and(Remembered::has_leftovers)
+    }
+
+    /// See [`Served::withholds_releases`].
+    pub(super) fn withhold_releases(&self, withholds: bool) {
+        if self.with_served(|served| served.withholds_releases) != Some(withholds) {
+            self.change(|served| served.withholds_releases = withholds);
+        }
     }
 
     /// Takes over a failure from before the connector's restart, which silent hours must not excuse.
@@ -112,7 +124,11 @@ impl<P: Protocol> Member<P> {
     }
 
     pub(super) fn is_gone(&self) -> bool {
-        self.assignment.is_none() && self.holds.is_empty() && self.with_served(|served| served.is_gone()) != Some(false)
+        let is_sweeping = self.remembered.as_ref().is_some_and(|it| it.may_sweep::<P>() && it.left_behind.is_empty());
+        self.assignment.is_none()
+            && self.holds.is_empty()
+            && !is_sweeping
+            && self.with_served(|served| served.is_gone()) != Some(false)
     }
 
     /// Stops serving the device, and returns the equipment at its old address to local control.

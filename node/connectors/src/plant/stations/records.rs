@@ -36,14 +36,17 @@ impl<P: Protocol> Stations<'_, P> {
     }
 
     pub(super) fn sweep_leftovers(&mut self) {
+        let now = Instant::now();
         if !self.uplink.lease.is_held() || self.waiting.must_wait(&self.uplink.directory.client.cluster_id()) {
+            self.members.values_mut().for_each(|member| member.sweep.postpone(now));
             return;
         }
-        let now = Instant::now();
         let due = |(name, member): (&DeviceName, &mut Member<P>)| {
-            let (assignment, remembered) = member.assignment.as_ref().zip(member.remembered.as_mut())?;
-            let leftover = member.sweep.advance(remembered, &P::equipment_name(assignment), now)?;
-            Some((name.clone(), assignment.clone(), leftover))
+            // A device that is no longer served, such as a retired one, is swept with its last assignment.
+            let assignment = member.with_served(|served| served.device.assignment.clone())?;
+            let leftover = member.sweep.advance(member.remembered.as_mut()?, &P::equipment_name(&assignment), now);
+            member.withhold_releases(member.has_leftovers());
+            Some((name.clone(), assignment, leftover?))
         };
         for (name, assignment, mut leftover) in Vec::from_iter(self.members.iter_mut().filter_map(due)) {
             let old = self.at_old_address(assignment, &mut leftover).map(|old| (self.station(&old.location), old));
