@@ -120,3 +120,19 @@ fn a_release_during_an_override_leaves_no_slot_behind() {
     assert_eq!(school.run(200), ["Fan=null", "Fan@12=null"]);
     assert!(!school.remembered.has_leftovers());
 }
+
+#[test]
+fn only_slots_are_emptied_at_an_old_address_until_the_override_ends() {
+    let mut school = School::held_at_priority_12();
+    school.change_setpoint_on_site();
+    school.bench.restart(12);
+    let device = &mut school.bench.device;
+    let location = Rc::get_mut(&mut device.assignment.location).unwrap();
+    location.server = "test://other".to_owned();
+    school.remembered.resume(device, &ListedTwin::default(), school.bench.now);
+    assert_eq!(school.run(200), ["Fan@12=null"]);
+    assert!(school.remembered.has_leftovers());
+    school.bench.confirm();
+    assert_eq!(school.run(20), ["Setpoint=20"]);
+    assert!(!school.remembered.has_leftovers());
+}

@@ -147,6 +147,21 @@ mod tests {
     use crate::modbus::protocol::Modbus;
 
     #[test]
+    fn a_retired_device_is_kept_while_its_leftovers_can_be_released() {
+        for (overrides, left_behind, is_gone) in
+            [("{}", "", false), ("{}", "no answer", true), (r#"{"speed": "it was changed"}"#, "", true)]
+        {
+            let at = r#""at": {"address": "old", "numbers": {}, "equipment": "old"}"#;
+            let leftover = format!(r#"{{{at}, "identity": "", "writes": [{{"place": "1", "write": 0}}]}}"#);
+            let notes = format!(r#"{{"overrides": {overrides}, "leftovers": [{leftover}]}}"#);
+            let record = PlantRecord { notes, left_behind: left_behind.to_owned(), ..PlantRecord::default() };
+            let member = Member::<Modbus> { remembered: Some(Remembered::of(&record)), ..Member::default() };
+            assert!(member.has_leftovers());
+            assert_eq!(member.is_gone(), is_gone, "{overrides} {left_behind}");
+        }
+    }
+
+    #[test]
     fn a_restart_in_silent_hours_excuses_no_earlier_failure() {
         let mut member = Member::<Modbus>::default();
         assert!(!member.is_dead() && !member.should_answer(true, true), "it may be asleep");
