@@ -209,4 +209,4 @@ impl Overrides {
 }
 
 #[cfg(test)]
-mod tests;
+pub(crate) mod tests;

@@ -136,6 +136,11 @@ impl Holds {
         holds.filter(move |hold| !is_released(hold)).map(|hold| hold.attribute.as_str())
     }
 
+    /// The values that are in force.
+    pub(super) fn values(&self) -> impl Iterator<Item = &Hold> {
+        self.of(Subject::Values).map(|entry| &entry.hold)
+    }
+
     /// Keeps only the entries (desired values and notices of their end) that satisfy `is_kept`.
     pub(super) fn retain(&mut self, is_kept: impl Fn(&Hold) -> bool) {
         self.entries.retain(|_, entry| is_kept(&entry.hold));

@@ -75,6 +75,8 @@ struct Recipient {
     holds: Holds,
     /// The attributes for which the device's record has been told where their values go.
     noted: Vec<String>,
+    /// The messages for an old address or topic that must not be sent yet.
+    postponed: Vec<Farewell>,
     /// The releases (returns to local control) that this connector has not yet confirmed to the cluster.
     releases: Vec<DesiredSetting>,
     /// The sending state of each of the device's two message types, indexed by `Subject`.
@@ -186,6 +188,7 @@ impl<'a> Outbox<'a> {
     /// Confirms to the cluster each return to local control that the broker has acknowledged, and queues the device's
     /// messages that are due.
     fn advance(&mut self, device: &DeviceName) {
+        self.review_postponed(device);
         let Some(Recipient { holds, releases, lanes, trace, .. }) = self.devices.get_mut(device) else { return };
         for release in releases.extract_if(.., |release| holds.is_taken(&release.attribute)) {
             self.directory.gateway.confirm_release(&release);
@@ -244,9 +247,12 @@ impl<'a> Outbox<'a> {
                 }
             }
         }
-        while let Some(farewell) = self.farewells.pop_front() {
+        while let Some(farewell) = self.next_farewell() {
             match self.farewell_message(&farewell) {
-                Some(Ok(message)) => return self.publish(id, message, InFlight::Farewell(farewell), Span::default()),
+                Some(Ok(message)) => {
+                    self.note_farewell(&farewell);
+                    return self.publish(id, message, InFlight::Farewell(farewell), Span::default());
+                }
                 Some(Err(refusal)) => self.finish_farewell(&farewell, Err(refusal)),
                 None => {}
             }

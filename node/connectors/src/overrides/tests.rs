@@ -102,7 +102,7 @@ fn what_was_left_behind_is_stored_once_so_that_an_operator_can_confirm_it() {
 }
 
 /// Returns a pump that had confirmed the speed 80 to the connector `pumps`, as a new process of `connector` finds it.
-fn inherited_pump(connector: &str) -> Overrides {
+pub(crate) fn inherited_pump(connector: &str) -> Overrides {
     let notes = r#"{"steered": {"connector": "pumps", "address": {"id": "p", "parts": []},
         "retractions": {"speed": {"place": 1}}}}"#;
     let mut overrides = Overrides::of(&PlantRecord { notes: notes.to_owned(), ..PlantRecord::default() });

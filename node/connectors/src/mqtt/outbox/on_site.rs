@@ -32,7 +32,7 @@ pub(super) fn is_changed(directory: &Directory<'_>, device: &DeviceName, attribu
 }
 
 impl Outbox<'_> {
-    /// Sends a device its values again, after an operator has ended its override.
+    /// Sends a device its values again, for example after an operator has ended its override.
     pub(in crate::mqtt) fn resume(&mut self, device: &DeviceName) {
         let Some(recipient) = self.devices.get_mut(device) else { return };
         recipient.holds.renew_values();
