@@ -272,14 +272,28 @@ impl ShardState {
     /// the twin's number, id, kind and labels, and its name at that point.
     pub fn identity_before(&self, number: DeviceNumber, index: LogIndex) -> Option<message::Twin> {
         let identity = &self.twin(number)?.identity;
+        let mut labels = identity.labels().clone();
+        if identity.is_retired
+            && let Some(kept) = self.labels_of_former(&identity.name, number)
+        {
+            labels.retain(|key, _| kept.contains_key(key));
+        }
         Some(message::Twin {
             device: number.0,
             id: DeviceId::to_message(identity.id),
             name: self.name_at(number, message::LogPosition { index: index.0, ordinal: 0 })?.to_owned(),
             kind: self.kind_name(identity.kind).to_owned(),
-            labels: identity.labels().clone(),
+            labels,
             ..message::Twin::default()
         })
+    }
+
+    /// The labels that are on record for a twin that was retired or has moved away. An erasure removes labels only there.
+    fn labels_of_former(&self, name: &str, number: DeviceNumber) -> Option<&BTreeMap<String, String>> {
+        let record = self.name_record(name)?;
+        let life = record.retired.iter().find(|life| life.was_twin(name, number.0));
+        let departure = record.departure.as_ref().filter(|departure| departure.device == number.0);
+        life.map(|life| &life.labels).or(departure.map(|departure| &departure.labels))
     }
 
     /// The devices that have had `name` and whose lives are stored in this shard. [`crate::City::bearers`] also finds

@@ -77,6 +77,7 @@ async fn a_role_covers_a_meter_only_if_its_grant_says_so_or_an_admin_has_declare
     run_as(&reader.profile, &history, true).await;
     run(&cluster, "twin declare personal quay/college").await;
     run_as(&reader.profile, &history, false).await;
+    assert_eq!(in_feed(&cluster, &reader, "quay/third").await, [""; 0]);
     assert!(run_failing(&cluster, "twin declare personal quay/colege").await.contains("no device has had"));
 }
 
