@@ -70,7 +70,15 @@ async fn selected_and_declared_meters_keep_their_use_and_marks_after_expiry_and_
     let has_rows = async |rows: &[&str]| (november(&cluster, "--label use=school").await.0 == rows).then_some(());
     cluster.eventually("the summaries are restored", async || has_rows(&schools).await).await;
     cluster.succeed(&["summaries", "remove", "quay/school-2", "--yes"]).await;
-    cluster.eventually("the summaries are deleted", async || has_rows(&schools[..1]).await).await;
+    // The backup may come from a replica that still had some of the readings, which only further ones push out.
+    let mut sensors = Sensors::connect(cluster.client()).await;
+    let is_deleted = async || {
+        for _ in 0..10 {
+            sensors.report().await;
+        }
+        has_rows(&schools[..1]).await
+    };
+    cluster.eventually("the summaries are deleted", is_deleted).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
