@@ -51,6 +51,11 @@ impl Sensors {
         Self { devices, stream, attribute, first_observed_us, rounds: 0 }
     }
 
+    /// Connects to a cluster that was restored with this one's readings, and continues with later times.
+    pub(crate) async fn reconnect(self, client: &Client) -> Self {
+        Self { first_observed_us: self.observed_us(self.rounds), ..Self::connect(client).await }
+    }
+
     /// Sends one reading of each device without waiting for acknowledgements.
     pub(crate) async fn send_round(&mut self) {
         let reading = |alias| Reading {

@@ -65,13 +65,18 @@ async fn selected_and_declared_meters_keep_their_use_and_marks_after_expiry_and_
     let place = dir.path().join("backups");
     let to = place.to_str().unwrap();
     cluster.succeed(&["backup", to, "--unencrypted"]).await;
-    drop((sensors, cluster));
-    let cluster = ProcessCluster::start_with(|settings| set(settings, "cluster", "restore_from", to)).await;
+    drop(cluster);
+    let cluster = ProcessCluster::start_with(|settings| {
+        set(settings, "cluster", "restore_from", to);
+        set(settings, "history", "file_rows", 300);
+        set(settings, "history", "bytes", "64KiB");
+    })
+    .await;
     let has_rows = async |rows: &[&str]| (november(&cluster, "--label use=school").await.0 == rows).then_some(());
     cluster.eventually("the summaries are restored", async || has_rows(&schools).await).await;
     cluster.succeed(&["summaries", "remove", "quay/school-2", "--yes"]).await;
     // The backup may come from a replica that still had some of the readings, which only further ones push out.
-    let mut sensors = Sensors::connect(cluster.client()).await;
+    let mut sensors = sensors.reconnect(cluster.client()).await;
     let is_deleted = async || {
         for _ in 0..10 {
             sensors.report().await;
