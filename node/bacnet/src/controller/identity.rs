@@ -51,7 +51,7 @@ impl Controller {
     }
 
     /// Finds the identifier of the controller's device object. A controller that is evidently not the known one, but does
-    /// not name itself, gets [`ObjectId::THIS_DEVICE`], which no configured device has.
+    /// not name itself, gets the wildcard instance, which no configured device has.
     ///
     /// Who-Is is the last resort. Many devices answer it with a broadcast, which reaches neither a container nor another
     /// subnet, and which loads the building's network.
