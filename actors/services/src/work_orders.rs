@@ -77,7 +77,7 @@ pub(crate) fn order_work<S: Service, K: Kind>(scope: &mut Scope<'_, S>, name: &s
     order_work_on(scope, name, Subject { name: reference, ..Subject::of(device) }, task);
 }
 
-/// The same for a device whose twin is no longer at hand.
+/// Ensures that the work order `name` is open, for a device whose twin is no longer at hand.
 pub(crate) fn order_work_on<S: Service>(scope: &mut Scope<'_, S>, name: &str, device: Subject<'_>, task: &str) {
     let content = [
         work_order::STATUS.with(Status::Open),

@@ -173,7 +173,7 @@ impl Overrides {
         order.answer = Answer::Other;
     }
 
-    /// The same for a reading that may be old. It can show a change while no connector ran, but confirms nothing.
+    /// Observes a reading that may be old. It can show a change while no connector ran, but confirms nothing.
     pub(crate) fn observe_uncertain(&mut self, attribute: &str, shown: &Value, arrived: Timestamp) {
         let order = self.orders.iter().find(|it| it.attribute == attribute && it.answer == Answer::Inherited);
         if order.and_then(|order| order.value.as_ref()).is_some_and(|sent| !sent.is_shown_as(shown)) {

@@ -116,7 +116,7 @@ impl Declaration {
         Ok(Vec::from_iter(names))
     }
 
-    /// Those of the registered devices with these `names`, or else of the filter, whose kinds are about people.
+    /// Returns the devices of kinds about people that have these `names`. Without names, the filter selects them.
     async fn devices(&self, names: &[DeviceName], client: &Client) -> anyhow::Result<Vec<Device>> {
         let mut devices = Vec::new();
         if names.is_empty() {

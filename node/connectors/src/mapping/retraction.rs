@@ -27,7 +27,7 @@ pub(crate) struct Retraction {
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct RetractingOrder {
-    /// With placeholders.
+    /// The topic as the mapping has it, before the device's address is filled in.
     topic: String,
     pointer: String,
     fields: Json,
