@@ -5,8 +5,12 @@
 //! the next message, so the number of unacknowledged messages stays at the broker's limit. A ping measures that number,
 //! since the broker answers it after all earlier acknowledgements. If the number is 0, or lower than at another time,
 //! the queue was empty when the ping was sent.
+//!
+//! Some brokers instead send their queue at a fixed pace, and then each ping finds nothing unacknowledged. So a backlog
+//! also lasts for as long as messages keep arriving at such a pace.
 
 use std::collections::VecDeque;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use tokio::time::Instant;
@@ -15,6 +19,38 @@ use super::packet::{Incoming, Outgoing};
 
 /// A message that has waited for less than this may be dated at its arrival. It is four times the pause between pings.
 const NEGLIGIBLE_WAIT: Duration = Duration::from_secs(60);
+
+/// The time over which the pace is measured. It spans two bursts of a broker that sends once a second.
+const PACE_PERIOD: Duration = Duration::from_secs(2);
+/// The messages in one period that suggest a paced queue. AWS IoT sends ten a second, and new messages may add to them.
+const PACED_MESSAGES: RangeInclusive<u64> = 10..=40;
+/// Devices whose new messages happen to come at the same pace are trusted again after this time.
+const PACED_TIME_MAX: Duration = Duration::from_secs(3_600);
+
+/// A run of messages that may come from a paced queue.
+#[derive(Clone, Copy)]
+struct Run {
+    start: Instant,
+    period_start: Instant,
+    /// The messages since `period_start`.
+    messages: u64,
+}
+
+impl Run {
+    fn new(now: Instant) -> Self {
+        Self { start: now, period_start: now, messages: 0 }
+    }
+
+    /// Adds a message that arrives `now`. Returns `None` if the pace shows that the message is no part of the run.
+    fn with_message(self, now: Instant) -> Option<Self> {
+        let elapsed = now - self.period_start;
+        if elapsed < PACE_PERIOD {
+            return (self.messages < *PACED_MESSAGES.end()).then_some(Self { messages: self.messages + 1, ..self });
+        }
+        let keeps_pace = PACED_MESSAGES.contains(&self.messages) && elapsed < 2 * PACE_PERIOD;
+        (keeps_pace && now - self.start < PACED_TIME_MAX).then_some(Self { period_start: now, messages: 1, ..self })
+    }
+}
 
 #[derive(Default)]
 pub(super) struct Backlog {
@@ -28,6 +64,7 @@ pub(super) struct Backlog {
     /// For the last answered ping, when it was sent and how many messages were unacknowledged.
     measured: Option<(Instant, u64)>,
     unacknowledged_peak: u64,
+    run: Option<Run>,
 }
 
 impl Backlog {
@@ -36,20 +73,25 @@ impl Backlog {
     pub(super) fn connect(&mut self, has_session: bool, now: Instant) {
         let empty_at = match (has_session, self.received == self.acknowledged) {
             (false, _) => Some(now),
-            (true, true) => self.empty_at,
-            (true, false) => None,
+            (true, true) if self.run.is_none() => self.empty_at,
+            (true, _) => None,
         };
         *self = Self { empty_at, ..Self::default() };
+        self.run = self.may_have_queue(now).then(|| Run::new(now));
     }
 
-    /// Whether a message that arrives `now` may be old.
+    /// Whether the message that has arrived `now` may be old.
     pub(super) fn lasts(&self, now: Instant) -> bool {
+        self.run.is_some() || self.may_have_queue(now)
+    }
+
+    fn may_have_queue(&self, now: Instant) -> bool {
         self.empty_at.is_none_or(|at| now - at > NEGLIGIBLE_WAIT)
     }
 
     /// Notes packets that are about to be written. While the backlog lasts, adds a ping that may find its end.
     pub(super) fn on_writing(&mut self, packets: &mut Vec<Outgoing>, now: Instant) {
-        if self.lasts(now) && packets.iter().any(|packet| matches!(packet, Outgoing::Acknowledge { .. })) {
+        if self.may_have_queue(now) && packets.iter().any(|packet| matches!(packet, Outgoing::Acknowledge { .. })) {
             packets.push(Outgoing::Ping);
         }
         for packet in packets {
@@ -61,7 +103,7 @@ impl Backlog {
         }
     }
 
-    pub(super) fn on_read(&mut self, packet: &Incoming) {
+    pub(super) fn on_read(&mut self, packet: &Incoming, now: Instant) {
         match packet {
             Incoming::Publish(publish) if publish.id.is_some() => {
                 self.received += 1;
@@ -70,6 +112,8 @@ impl Backlog {
                 {
                     self.empty_at = Some(at);
                 }
+                let run = self.run.and_then(|run| run.with_message(now));
+                self.run = run.or_else(|| self.may_have_queue(now).then(|| Run::new(now)));
             }
             Incoming::Pong => {
                 let Some((at, acknowledged)) = self.pings.pop_front() else { return };
@@ -120,7 +164,7 @@ mod tests {
                 self.queued -= 1;
                 self.unacknowledged += 1;
                 let publish = Publish { id: Some(1), topic: String::new(), is_retained: false, payload: Err(0) };
-                self.backlog.on_read(&Incoming::Publish(publish));
+                self.backlog.on_read(&Incoming::Publish(publish), self.now);
                 self.doubted.push(self.backlog.lasts(self.now));
             }
         }
@@ -129,7 +173,7 @@ mod tests {
             self.backlog.on_writing(&mut packets, self.now);
             for packet in packets {
                 if matches!(packet, Outgoing::Ping) {
-                    self.backlog.on_read(&Incoming::Pong);
+                    self.backlog.on_read(&Incoming::Pong, self.now);
                 } else {
                     self.unacknowledged -= 1;
                     self.publish(0);
@@ -140,6 +184,16 @@ mod tests {
         fn acknowledge_all(&mut self) {
             while self.unacknowledged > 0 {
                 self.write(Vec::from_iter((0..self.unacknowledged.min(7)).map(|_| Outgoing::Acknowledge { id: 1 })));
+            }
+        }
+
+        /// Sends `burst` messages after each `pause`, `times` times. The connector acknowledges them at once.
+        fn pace(&mut self, burst: usize, pause: Duration, times: usize) {
+            for _ in 0..times {
+                self.now += pause;
+                self.publish(burst);
+                self.acknowledge_all();
+                self.write(vec![Outgoing::Ping]);
             }
         }
 
@@ -157,8 +211,38 @@ mod tests {
         for (limit, queued) in [(1, 5), (20, 0), (20, 3), (20, 20), (20, 1_000), (65_535, 1_000)] {
             let mut exchange = Exchange::resumed(limit, queued);
             exchange.acknowledge_all();
+            exchange.wait(15 * SECOND);
             exchange.publish(1);
             assert_eq!(exchange.doubted, [vec![true; queued], vec![false]].concat(), "{limit}, {queued}");
+        }
+    }
+
+    #[test]
+    fn a_queue_that_is_sent_at_a_fixed_pace_is_doubted_to_its_end() {
+        for (burst, pause) in [(1, SECOND / 10), (10, SECOND)] {
+            let mut exchange = Exchange::resumed(100, 0);
+            exchange.pace(burst, pause, 6_000 / burst);
+            exchange.pace(1, 5 * SECOND, 1);
+            assert_eq!(exchange.doubted, [vec![true; 6_000], vec![false]].concat(), "{burst}");
+        }
+    }
+
+    #[test]
+    fn a_paced_queue_is_still_doubted_after_a_short_interruption() {
+        let mut exchange = Exchange::resumed(100, 0);
+        exchange.pace(10, SECOND, 100);
+        exchange.backlog.connect(true, exchange.now);
+        exchange.pace(10, SECOND, 100);
+        assert_eq!(exchange.doubted, [true; 2_000]);
+    }
+
+    #[test]
+    fn new_messages_at_any_pace_are_trusted_again() {
+        for (per_second, doubted_max) in [(1, 2), (3, 6), (10, 36_020), (30, 40), (500, 40)] {
+            let mut exchange = Exchange::resumed(20, 0);
+            exchange.pace(1, SECOND / per_second, 40_000);
+            let doubted = exchange.doubted.iter().filter(|is_doubted| **is_doubted).count();
+            assert!(doubted <= doubted_max, "{per_second}: {doubted}");
         }
     }
 
@@ -170,6 +254,7 @@ mod tests {
             exchange.publish(1);
         }
         exchange.acknowledge_all();
+        exchange.wait(15 * SECOND);
         exchange.publish(1);
         assert_eq!(exchange.doubted, [false, false, false, true, true, false]);
     }
@@ -184,7 +269,10 @@ mod tests {
 
     #[test]
     fn a_short_interruption_leaves_no_backlog() {
-        let Exchange { mut backlog, now, .. } = Exchange::resumed(20, 0);
+        let mut exchange = Exchange::resumed(20, 0);
+        exchange.wait(15 * SECOND);
+        exchange.pace(1, SECOND, 1);
+        let Exchange { mut backlog, now, .. } = exchange;
         backlog.connect(true, now);
         assert_eq!([10 * SECOND, HOUR].map(|time| backlog.lasts(now + time)), [false, true]);
         backlog.connect(false, now + HOUR);

@@ -137,7 +137,7 @@ impl Session<'_> {
             let mut inflow = Inflow::Submitted;
             while inflow != Inflow::Left || !self.intake.is_idle() {
                 let packet = next_packet(socket, version, silence_max).await?;
-                self.backlog.borrow_mut().on_read(&packet);
+                self.backlog.borrow_mut().on_read(&packet, Instant::now());
                 self.handle(packet, &mut inflow, &receipts).await?;
             }
             anyhow::Ok(())
