@@ -37,8 +37,8 @@ def crates(packages):
 
 def page_parts() -> dict[Part, str]:
     """The libraries, the font and the icons of the page, each with the licence text that ends its vendored file."""
-    locked = json.loads((SOURCE / "node/page/check/package-lock.json").read_text())["packages"]
-    vendor = SOURCE / "node/page/web/vendor"
+    locked = json.loads((SOURCE / "node/server/page/check/package-lock.json").read_text())["packages"]
+    vendor = SOURCE / "node/server/page/web/vendor"
     parts = {}
     for file in sorted([*vendor.glob("*.js"), *vendor.glob("*.css")]):
         notices = file.read_text(encoding="utf-8").rpartition("/*!")[2].removesuffix("*/\n")

@@ -29,9 +29,9 @@ fn a_changed_path_selects_the_checks_that_it_can_affect() {
         ("node/docs/compatibility.md", "crate kvarter-model", "step format"),
         ("actors/kinds/luminaire.yaml", "crate kvarter-simulator", "step chart"),
         ("node/locales/da/kinds.po", "crate kvarter-records", "step format"),
-        ("node/page/web/city.js", "further binary(page)", "crate kvarter-actors"),
+        ("node/server/page/web/city.js", "further binary(page)", "crate kvarter-actors"),
         ("node/api/proto/kvarter/v1/twin.proto", "step python", "step chart"),
-        ("node/page/src/openapi.rs", "step python", "step chart"),
+        ("node/server/page/src/openapi.rs", "step python", "step chart"),
         ("deploy/chart/values.yaml", "step chart", "crate kvarter-server"),
         ("node/docs/guide/moves.md", "further binary(manual)", "crate kvarter-server"),
     ];

@@ -1,4 +1,4 @@
-//! The page in a browser: runs the tests of `node/page/check/tests` with this build of the program.
+//! The page in a browser: runs the tests of `node/server/page/check/tests` with this build of the program.
 //!
 //! They start their own clusters. `.ci/tools` and `.ci/page` install what they need.
 use std::collections::BTreeSet;
@@ -7,7 +7,7 @@ use std::process::{Command, Stdio};
 
 #[test]
 fn the_page_offers_the_trials_and_the_meters_that_services_declare() {
-    let source = include_str!("../page/web/views/system/trials.js");
+    let source = include_str!("../server/page/web/views/system/trials.js");
     for service in kvarter_services::all() {
         let row = source.lines().find(|line| line.starts_with(&format!("  {}: [", service.kind)));
         let offered: Option<BTreeSet<&str>> = row.map(|row| row.split('"').skip(1).step_by(2).collect());
@@ -18,7 +18,7 @@ fn the_page_offers_the_trials_and_the_meters_that_services_declare() {
 
 #[test]
 fn the_page_works_in_a_browser() {
-    let check = Path::new(env!("CARGO_MANIFEST_DIR")).join("page/check");
+    let check = Path::new(env!("CARGO_MANIFEST_DIR")).join("server/page/check");
     assert!(check.join("node_modules").exists(), "run `.ci/tools` and `.ci/page` first");
     let mut tests = Command::new("node");
     // Each file has its own cluster and browser. `.ci/nextest.toml` reserves as many threads.

@@ -8,49 +8,49 @@ use std::process::Command;
 /// A row for each crate: its directory, its name, the libraries that it must not depend on, and the only crates that
 /// it may depend on (see node/docs/architecture.md). Names lack `kvarter-`, and `RAFT` is Raft with its stores.
 const CRATES: &str = "\
-.cargo/features    | features    | ractor openraft tonic      | resolver
-cluster            | cluster     | ractor                     | features resolver
-cluster/resolver   | resolver    | prost tonic                |
-actors             | actors      | RAFT tonic hyper           | access cluster control conventions model routing schedule services trace trial
-node/api           | api         | ractor RAFT                | conventions features resolver trace
-actors/control     | control     | ractor tokio tonic         | conventions
-actors/model       | model       | ractor tokio tonic         | control conventions
-actors/schedule    | schedule    | ractor tokio tonic         | control conventions model
-actors/services    | services    | ractor tokio tonic         | control conventions routing
-actors/trace       | trace       | tokio prost tonic          |
-actors/trial       | trial       | ractor tokio tonic         | control conventions
-actors/access      | access      | tokio tonic                | conventions
-actors/conventions | conventions | tokio prost tonic          |
-actors/routing     | routing     | tokio prost tonic          | conventions
-node/voting        | voting      | tokio prost tonic          |
-node/geo           | geo         | tokio prost tonic          |
-node/history       | history     | tokio prost tonic openraft | conventions
-node/languages     | languages   | tokio prost tonic          |
-node/outbound      | outbound    | prost tonic                | conventions resolver
-node/login         | login       | prost tonic                | outbound
-node/page          | page        | ractor RAFT                | api features languages login
-node/records       | records     | ractor RAFT                | api control conventions features languages model schedule
-node/local         | local       | ractor RAFT tonic          | api features kit
-node/telemetry     | telemetry   | ractor RAFT                | features outbound
-node/kit           | kit         | ractor RAFT                | api conventions features outbound resolver trace
-node/bacnet        | bacnet      | ractor RAFT tonic          | kit peers
-node/opcua         | opcua       | ractor RAFT tonic          | kit peers
-node/connectors    | connectors  | ractor RAFT                | api bacnet conventions features import kit opcua outbound records resolver routing trace
-node/import        | import      | ractor RAFT                | api conventions geo kit model records
-node/documents     | documents   | ractor RAFT                | api control conventions import kit languages model records
-node/export        | export      | ractor RAFT                | api conventions import kit model records
-node/edge          | edge        | RAFT                       | api control conventions kit languages model outbound records resolver services
-node/portal        | portal      | ractor RAFT                | api control conventions features kit languages login model outbound records resolver routing voting
-node/publish       | publish     | RAFT                       | api connectors conventions edge kit outbound records
-simulator/city     | simulator   | ractor RAFT                | api conventions features geo routing
-simulator/bench    | bench       | ractor RAFT                | api connectors conventions import kit local model records routing simulator
-node/server        | server      | RAFT                       | access actors api cluster control conventions history languages outbound page records resolver schedule services telemetry trace trial
-node/cli           | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model outbound records schedule services trace voting
-node               | node        | RAFT                       | access actors api cli cluster connectors control conventions documents edge export import kit languages local outbound peers portal publish records server services simulator telemetry
-chaos              | chaos       |                            | actors api bench cluster connectors conventions history kit languages local peers server simulator
-chaos/fuzz         | fuzz        | RAFT                       | access actors bacnet cluster login server
-chaos/peers        | peers       | ractor RAFT                |
-chaos/testing      | testing     | ractor RAFT                | features
+.cargo/features       | features    | ractor openraft tonic      | resolver
+cluster               | cluster     | ractor                     | features resolver
+cluster/resolver      | resolver    | prost tonic                |
+actors                | actors      | RAFT tonic hyper           | access cluster control conventions model routing schedule services trace trial
+node/api              | api         | ractor RAFT                | conventions features resolver trace
+actors/control        | control     | ractor tokio tonic         | conventions
+actors/model          | model       | ractor tokio tonic         | control conventions
+actors/schedule       | schedule    | ractor tokio tonic         | control conventions model
+actors/services       | services    | ractor tokio tonic         | control conventions routing
+actors/trace          | trace       | tokio prost tonic          |
+actors/trial          | trial       | ractor tokio tonic         | control conventions
+actors/access         | access      | tokio tonic                | conventions
+actors/conventions    | conventions | tokio prost tonic          |
+actors/routing        | routing     | tokio prost tonic          | conventions
+node/shared/voting    | voting      | tokio prost tonic          |
+node/shared/geo       | geo         | tokio prost tonic          |
+node/server/history   | history     | tokio prost tonic openraft | conventions
+node/shared/languages | languages   | tokio prost tonic          |
+node/shared/outbound  | outbound    | prost tonic                | conventions resolver
+node/shared/login     | login       | prost tonic                | outbound
+node/server/page      | page        | ractor RAFT                | api features languages login
+node/shared/records   | records     | ractor RAFT                | api control conventions features languages model schedule
+node/shared/local     | local       | ractor RAFT tonic          | api features kit
+node/server/telemetry | telemetry   | ractor RAFT                | features outbound
+node/shared/kit       | kit         | ractor RAFT                | api conventions features outbound resolver trace
+node/edge/bacnet      | bacnet      | ractor RAFT tonic          | kit peers
+node/edge/opcua       | opcua       | ractor RAFT tonic          | kit peers
+node/edge/connectors  | connectors  | ractor RAFT                | api bacnet conventions features import kit opcua outbound records resolver routing trace
+node/shared/import    | import      | ractor RAFT                | api conventions geo kit model records
+node/cli/documents    | documents   | ractor RAFT                | api control conventions import kit languages model records
+node/cli/export       | export      | ractor RAFT                | api conventions import kit model records
+node/edge             | edge        | RAFT                       | api control conventions kit languages model outbound records resolver services
+node/edge/portal      | portal      | ractor RAFT                | api control conventions features kit languages login model outbound records resolver routing voting
+node/edge/publish     | publish     | RAFT                       | api connectors conventions edge kit outbound records
+simulator/city        | simulator   | ractor RAFT                | api conventions features geo routing
+simulator/bench       | bench       | ractor RAFT                | api connectors conventions import kit local model records routing simulator
+node/server           | server      | RAFT                       | access actors api cluster control conventions history languages outbound page records resolver schedule services telemetry trace trial
+node/cli              | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model outbound records schedule services trace voting
+node                  | node        | RAFT                       | access actors api cli cluster connectors control conventions documents edge export import kit languages local outbound peers portal publish records server services simulator telemetry
+chaos                 | chaos       |                            | actors api bench cluster connectors conventions history kit languages local peers server simulator
+chaos/fuzz            | fuzz        | RAFT                       | access actors bacnet cluster login server
+chaos/peers           | peers       | ractor RAFT                |
+chaos/testing         | testing     | ractor RAFT                | features
 ";
 
 /// Any crate may have it as a dev-dependency.
@@ -209,7 +209,7 @@ fn only_the_development_cluster_knows_the_simulator() {
 #[test]
 fn drill_districts_are_left_out_through_one_helper() {
     // These files deal with drills themselves, instead of leaving them out.
-    let exceptions = ["actors/conventions/", "node/connectors/src/listing.rs", "node/server/src/audit/drills.rs"];
+    let exceptions = ["actors/conventions/", "node/edge/connectors/src/listing.rs", "node/server/src/audit/drills.rs"];
     for file in sources() {
         let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
         let is_product = (name.starts_with("actors/") || name.starts_with("node/")) && !name.contains("test");
@@ -225,7 +225,7 @@ fn drill_districts_are_left_out_through_one_helper() {
 #[test]
 fn connections_to_other_systems_follow_one_rule() {
     // The first directory has the rule, and the others call only their own machine or their own Kubernetes.
-    let exceptions = ["node/outbound/", "node/src/dev/", "node/src/kubernetes/"];
+    let exceptions = ["node/shared/outbound/", "node/src/dev/", "node/src/kubernetes/"];
     let bypasses = ["reqwest::Client::builder(", "reqwest::Client::new(", "reqwest::get(", "object_store::parse_url"];
     for file in sources() {
         let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
@@ -259,8 +259,8 @@ fn the_program_includes_every_file_of_the_locales() {
 
 #[test]
 fn the_portal_includes_no_file_of_the_page() {
-    for file in sources().iter().filter(|file| file.starts_with(root().join("node/portal"))) {
-        assert!(!std::fs::read_to_string(file).unwrap().contains("../page/"), "{}", file.display());
+    for file in sources().iter().filter(|file| file.starts_with(root().join("node/edge/portal"))) {
+        assert!(!std::fs::read_to_string(file).unwrap().contains("server/page/"), "{}", file.display());
     }
 }
 
@@ -368,13 +368,13 @@ fn a_change_of_a_service_recompiles_no_shard_code() {
 /// attribute. Fields of forms and queries, cells of a sheet, and members of an NGSI-LD entity do not count.
 #[test]
 fn clients_read_no_built_in_attribute_by_string() {
-    let clients = ["cli", "connectors", "documents", "edge", "export", "import", "kit", "portal", "publish", "records"];
+    let clients = ["cli", "edge", "shared/import", "shared/kit", "shared/records"];
     let readers = ["cells", "current", "flag", "holder", "number", "observed_at", "text", "time", "value"];
     let kinds: String = kvarter_control::kinds::SOURCES.iter().map(|(_, _, document)| *document).collect();
     let mut reads = Vec::new();
     for file in sources() {
         let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
-        if name.contains("test") || !clients.iter().any(|client| name.starts_with(&format!("node/{client}/src"))) {
+        if name.contains("test") || !clients.iter().any(|client| name.starts_with(&format!("node/{client}/"))) {
             continue;
         }
         let source = std::fs::read_to_string(&file).unwrap();

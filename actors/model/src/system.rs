@@ -70,7 +70,7 @@ mod tests {
 
     #[test]
     fn the_page_puts_each_built_in_kind_into_the_same_system() {
-        let page = include_str!("../../../node/page/web/systems.js");
+        let page = include_str!("../../../node/server/page/web/systems.js");
         let table = page.split_once("const TABLE = [").unwrap().1.split_once("\n];").unwrap().0;
         let rows: Vec<&str> = table.split(" id: \"").skip(1).collect();
         for kind in Catalog::built_in().kinds() {

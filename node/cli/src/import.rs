@@ -1,6 +1,6 @@
 //! `kvarter import`: brings a town's files into the cluster. Lists of devices are `twin import`'s.
 //!
-//! The readers of the formats are in `node/import`.
+//! The readers of the formats are in `node/shared/import`.
 
 mod deliveries;
 mod hydraulic;

@@ -1,7 +1,7 @@
 //! The commands of `kvarter` that call a cluster, or read data saved from one.
 //!
 //! Each is a module. Those that call a cluster are `call::Call`s and share
-//! `table` and `json`. Deliberately not here: the readers of files (`node/import`), reports (`node/documents`), the notifier
+//! `table` and `json`. Deliberately not here: the readers of files (`node/shared/import`), reports (`node/cli/documents`), the notifier
 //! and the archive (`node/edge`), and commands that need the server (`node`).
 
 mod alarm;

@@ -1,4 +1,4 @@
-//! Writes the records of the operations centre, and shows them as JSON. `node/documents` reads them.
+//! Writes the records of the operations centre, and shows them as JSON. `node/cli/documents` reads them.
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::Client;

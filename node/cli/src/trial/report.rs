@@ -1,4 +1,4 @@
-//! `kvarter trial report`: writes the page of `node/documents` for one trial to a file.
+//! `kvarter trial report`: writes the page of `node/cli/documents` for one trial to a file.
 
 use std::collections::BTreeSet;
 use std::path::PathBuf;

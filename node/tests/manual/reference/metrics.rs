@@ -38,7 +38,7 @@ const LABELLERS: [(&str, &str); 3] = [("shard(", "shard"), ("by_label(", "shard"
 
 pub(super) fn page() -> String {
     let sources = repository::sources();
-    let sources = sources.iter().filter(|source| source.path.starts_with("node/server/"));
+    let sources = sources.iter().filter(|source| source.path.starts_with("node/server/src/"));
     let mut rows: Vec<_> = sources.flat_map(|source| instruments(&source.text)).collect();
     rows.sort();
     assert!(rows.len() > 20, "only {} instruments were found", rows.len());
