@@ -6,6 +6,7 @@
 
 mod cases;
 mod causes;
+pub(crate) mod conditions;
 mod groups;
 mod outages;
 mod pauses;
@@ -28,7 +29,7 @@ use self::groups::{Raised, Uptime};
 use self::outages::Outages;
 use self::records::{Alarm, Content, RETURN_S, Records};
 use self::timers::{Starts, Timers};
-use crate::conditions::Findings;
+use crate::alarms::conditions::Findings;
 use crate::kind::severity_rank;
 use crate::message::{Absence, Condition};
 use kvarter_control::kinds::alarm::text;

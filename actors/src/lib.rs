@@ -9,58 +9,17 @@
 extern crate self as kvarter_actors;
 
 mod alarms;
-mod apply;
-mod authorization;
-mod availability;
-mod blocking;
-mod charging_records;
-mod city;
-mod conditions;
-mod criticality;
-mod decide;
-mod description;
-mod device;
-mod discarded;
-mod doubts;
-mod drills;
-mod explainer;
-mod external_inputs;
-mod failure;
-mod id;
-mod identity;
 pub mod kind_changes;
-mod operations;
-mod priority;
-mod read;
-mod reading;
+mod records;
 pub mod recovery;
-mod request;
+pub mod replay;
+mod runtime;
 mod scheduler;
 mod service;
-mod setting;
-mod shard;
-mod state;
-mod station;
-mod supervision;
-mod trials;
+mod twins;
 mod version_11;
 
-pub use apply::ordinals;
-pub use authorization::{check_may_register, connector_denial, may_read_new_connector};
-pub use city::{
-    CallContext, City, CityConfig, CityFeed, DeviceActorCounters, FeedBounds, FeedEntry, Forwarding, PeerService,
-    StreamDelivery, StreamMailbox, Writes,
-};
-pub use conditions::{CountsByName, TownHealth};
-pub use criticality::Criticality;
-pub use decide::{
-    COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, Decider, Decision, Effect, KEPT_NAMED_MAX,
-    Limits, STEP_PARTS_MAX, check_command, check_hold, check_vendor_command, is_panic_reported,
-};
-pub use description::Description;
-pub use explainer::{Explained, Explainer, Holding, Origin, Standing};
-pub use id::{ConnectionNumber, DeviceNumber, Epoch, StreamId};
-pub use identity::{Bearers, stable_name};
+pub use alarms::conditions::{CountsByName, TownHealth};
 pub use jiff::tz::TimeZone;
 pub use kvarter_control::kinds::alarm::text as alarm_text;
 pub use kvarter_control::{
@@ -75,19 +34,34 @@ pub use kvarter_model::{
     TITLE_BYTES_MAX, Title, ValueError, ValueType, YamlError, check_labels, town, version,
 };
 use kvarter_model::{catalog, kind};
-pub use operations::check_may_schedule;
-pub use priority::Priority;
-pub use read::Reader;
-pub use reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark, UNCERTAIN_OFFSET};
+pub use records::operations::check_may_schedule;
+pub use runtime::city::{
+    CallContext, City, CityConfig, CityFeed, DeviceActorCounters, FeedBounds, FeedEntry, Forwarding, PeerService,
+    StreamDelivery, StreamMailbox, Writes,
+};
+pub use runtime::shard::{CommandEnd, ProposalEnd, ProposalOutcome};
+pub use runtime::supervision::{ActorState, ActorStatus};
 pub use scheduler::sensor_of;
-pub use service::{failed_step, replay};
-pub use shard::{CommandEnd, ProposalEnd, ProposalOutcome};
-pub use state::{
+pub use service::failed_step;
+pub use twins::apply::ordinals;
+pub use twins::authorization::{check_may_register, connector_denial, may_read_new_connector};
+pub use twins::criticality::Criticality;
+pub use twins::decide::{
+    COMMAND_TIMEOUT_DEFAULT, COMMAND_TIMEOUT_MAX, COMMAND_TIMEOUT_MIN, Decider, Decision, Effect, KEPT_NAMED_MAX,
+    Limits, STEP_PARTS_MAX, check_command, check_hold, check_vendor_command, is_panic_reported,
+};
+pub use twins::description::Description;
+pub use twins::explainer::{Explained, Explainer, Holding, Origin, Standing};
+pub use twins::id::{ConnectionNumber, DeviceNumber, Epoch, StreamId};
+pub use twins::identity::{Bearers, stable_name};
+pub use twins::priority::Priority;
+pub use twins::read::Reader;
+pub use twins::reading::{PART_BYTES_MAX, READING_BYTES, Reading, ReadingMark, UNCERTAIN_OFFSET};
+pub use twins::state::{
     CommandState, DesiredValue, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState,
     Stream, TwinRef, TwinValue,
 };
-pub use station::{REFERENCE_LABELS, STATION_DISTANCE_MAX_M, UPSTREAM_LABEL};
-pub use supervision::{ActorState, ActorStatus};
+pub use twins::station::{REFERENCE_LABELS, STATION_DISTANCE_MAX_M, UPSTREAM_LABEL};
 
 /// Generated types of `kvarter.city.v1`: facts, requests and pages.
 #[allow(unreachable_pub, clippy::all, reason = "generated code")]

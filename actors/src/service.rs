@@ -13,9 +13,9 @@
 
 mod city_actor;
 mod city_calls;
-mod city_memory;
+pub(crate) mod city_memory;
 mod city_reader;
-mod city_router;
+pub(crate) mod city_router;
 mod city_twins;
 mod computation;
 mod district_actor;
@@ -25,16 +25,15 @@ mod doubt_tests;
 #[cfg(test)]
 mod drill_tests;
 mod event_time;
-mod instance;
-mod listed_twins;
+pub(crate) mod instance;
+pub(crate) mod listed_twins;
 pub(crate) mod migration;
 #[cfg(test)]
 mod move_tests;
 mod placement;
-mod problems;
+pub(crate) mod problems;
 mod reader_actor;
-pub mod replay;
-mod router;
+pub(crate) mod router;
 mod step;
 #[cfg(test)]
 mod test_harness;
@@ -44,8 +43,8 @@ mod warnings;
 use jiff::tz::TimeZone;
 use kvarter_control::{Forecast, Quality, Role, Time};
 
-use crate::shard::ShardContext;
-use crate::state::desired_values::DesiredValue;
+use crate::runtime::shard::ShardContext;
+use crate::twins::state::desired_values::DesiredValue;
 use crate::version::SERVICE_TIMES_VERSION;
 use crate::{Attribute, Catalog, Priority, ShardState};
 
@@ -61,19 +60,19 @@ pub(crate) use reader_actor::{ReaderActor, ReaderMessage};
 
 /// The data that services of a district can read.
 #[derive(Clone, Copy)]
-struct ServiceContext<'a> {
-    state: &'a ShardState,
-    catalog: &'a Catalog,
+pub(crate) struct ServiceContext<'a> {
+    pub(crate) state: &'a ShardState,
+    pub(crate) catalog: &'a Catalog,
     /// The city's time zone.
-    time_zone: &'a TimeZone,
-    forecast: &'a Forecast,
+    pub(crate) time_zone: &'a TimeZone,
+    pub(crate) forecast: &'a Forecast,
     /// The latest time that enough nodes' clocks, or an operator, have confirmed. Services use it for irreversible
     /// actions, such as deleting expired data, so that a wrong clock cannot trigger those early.
-    confirmed: Time,
+    pub(crate) confirmed: Time,
 }
 
 impl<'a> ServiceContext<'a> {
-    fn new(
+    pub(crate) fn new(
         state: &'a ShardState,
         catalog: &'a Catalog,
         time_zone: &'a TimeZone,

@@ -7,11 +7,11 @@
 use kvarter_control::{Kind as _, kinds};
 use kvarter_conventions::{DeviceId, last_part};
 
-use crate::decide::Decider;
-use crate::identity::new_id;
 use crate::message::{self, DeviceLife, FormerName, NameRecord, fact::Fact};
-use crate::state::commands::Moment;
-use crate::state::{Stream, page, twins};
+use crate::twins::decide::Decider;
+use crate::twins::identity::new_id;
+use crate::twins::state::commands::Moment;
+use crate::twins::state::{Stream, page, twins};
 use crate::version::DEVICE_IDS_VERSION;
 use crate::{Catalog, Class, DeviceNumber, ShardState};
 

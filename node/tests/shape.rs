@@ -292,7 +292,7 @@ fn services_and_conditions_take_their_sentences_from_kinds() {
     let mut sentences = Vec::new();
     for file in sources() {
         let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
-        let is_checked = name.starts_with("actors/services/src") || name.starts_with("actors/src/conditions");
+        let is_checked = name.starts_with("actors/services/src") || name.starts_with("actors/src/alarms/conditions");
         if !is_checked || name.contains("test") || name.contains("safety") {
             continue;
         }

@@ -12,7 +12,7 @@ use super::causes::{self, Candidate, RECOVERY_MAX_S};
 use super::records::{Alarm, Content};
 use super::sources::Source;
 use super::{Alarms, CHANGES_MAX, Run};
-use crate::conditions::{members, plants};
+use crate::alarms::conditions::{members, plants};
 use crate::kind::severity_rank;
 use crate::message::{Condition, ConditionSubject};
 

@@ -15,7 +15,7 @@ use kvarter_conventions::time::{HOUR_US, SECOND_US};
 
 use super::pauses::{SilenceCause, SourcePauses};
 use super::sources::Source;
-use crate::conditions::{CONNECTOR_RULES, SHARED_RULE, devices_of, is_about_delivered, share};
+use crate::alarms::conditions::{CONNECTOR_RULES, SHARED_RULE, devices_of, is_about_delivered, share};
 use crate::message::{Condition, SourceContact};
 
 /// Devices that a source calls unreachable share an alarm if they are all of its devices, and at least this many. Fewer

@@ -11,7 +11,7 @@ use kvarter_conventions::{DeviceId, district_of_short};
 
 use super::records::{Alarm, Content};
 use super::{Run, whole_seconds};
-use crate::conditions::{Findings, follows_device, members};
+use crate::alarms::conditions::{Findings, follows_device, members};
 use crate::message::{Absence, Condition};
 
 /// The label that gives access to an alarm by the district of its devices.

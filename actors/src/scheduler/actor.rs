@@ -14,9 +14,9 @@ use super::PlanContext;
 use super::calls::ask;
 use super::planner::{Answers, Counting, Planner};
 use super::records::has_schedules;
-use crate::blocking::blocking;
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
-use crate::shard::{Answer, Inbox, Refusal, ShardContext, ShardMessage};
+use crate::runtime::blocking::blocking;
+use crate::runtime::shard::{Answer, Inbox, Refusal, ShardContext, ShardMessage};
 use crate::{CITY, ShardState};
 
 /// Time between two planning turns. A shard without schedules only checks for new ones, every `IDLE_TURN`.

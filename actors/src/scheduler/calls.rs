@@ -11,9 +11,9 @@ use kvarter_conventions::{FORMER_NAMES_MAX, district_of_short};
 
 use super::planner::{Answers, Questions};
 use crate::CITY;
-use crate::city::CallContext;
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
-use crate::shard::ShardContext;
+use crate::runtime::city::CallContext;
+use crate::runtime::shard::ShardContext;
 
 /// Deadline for one call. An unresponsive shard delays the answers of all other shards by this long.
 const CALL_MAX: Duration = Duration::from_secs(2);

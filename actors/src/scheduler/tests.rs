@@ -11,9 +11,9 @@ use kvarter_control::{Value, ValueRef};
 
 use self::test_harness::{QUAY, Town};
 use crate::Priority;
-use crate::conditions::Scan;
+use crate::alarms::conditions::Scan;
 use crate::message::{self, FailureReason, shard_reply::Reply, shard_request::Request};
-use crate::request::samples::{argument, clearing, desiring, device, register, retire};
+use crate::twins::request::samples::{argument, clearing, desiring, device, register, retire};
 
 const RECORD: &str = "quay/schedule-a";
 const DAYTIME: &str = r#"{"kind":"pump","hours":["08:00..22:00"],"set":{"speed":80},"else":{"speed":0}}"#;

@@ -20,10 +20,11 @@ use tokio::sync::{oneshot, watch};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::alarms::Alarms;
-use crate::blocking::blocking;
-use crate::city::Inner;
-use crate::conditions::{begin_survey, survey};
+use crate::alarms::conditions::{begin_survey, survey};
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_request::Request};
+use crate::runtime::blocking::blocking;
+use crate::runtime::city::Inner;
+use crate::runtime::shard::ShardContext;
 use crate::service::city_calls::{Listing, bearers, call, deliver, list, read_stored, services_off, unexpected};
 use crate::service::city_memory::CityMemory;
 use crate::service::city_router::{Sources, sources};
@@ -33,8 +34,7 @@ use crate::service::listed_twins::ListedTwin;
 use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_cause};
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ListedTwins, SendBatch, settings_hash, step};
-use crate::shard::ShardContext;
-use crate::state::desired_values::DesiredValue;
+use crate::twins::state::desired_values::DesiredValue;
 use crate::version::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::{CITY, Catalog};
 
@@ -292,7 +292,8 @@ impl Running {
             return Ok(());
         }
 
-        let home = city.cluster.assign_district(CITY).await.map_err(|error| crate::city::failure_of(&error))?;
+        let home =
+            city.cluster.assign_district(CITY).await.map_err(|error| crate::runtime::city::failure_of(&error))?;
         let stored = read_stored(city, home, &self.name).await?;
         if stored.cursor.is_none() || stored.cursor != self.stored {
             self.memory = CityMemory::restore(&self.service, &stored.state, self.ctx.now());

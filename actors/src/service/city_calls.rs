@@ -9,10 +9,10 @@ use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_control::{Class, Lookups, Mode, Reach, TwinId, Twins as _};
 use kvarter_conventions::district_of_short;
 
-use crate::city::{CallContext, Inner};
-use crate::decide::STEP_PARTS_MAX;
 use crate::message::{self, Failure, FailureReason, LogPosition, shard_reply::Reply, shard_request::Request};
+use crate::runtime::city::{CallContext, Inner};
 use crate::service::ListedTwins;
+use crate::twins::decide::STEP_PARTS_MAX;
 use crate::version::DELIVERIES_VERSION;
 use crate::{Bearers, CITY, Catalog, City, Criticality, Priority};
 

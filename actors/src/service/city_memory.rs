@@ -39,11 +39,11 @@ struct StoredCityService {
     has_moved: bool,
 }
 
-pub(super) struct CityMemory {
-    pub(super) controller: Box<dyn Controller>,
+pub(crate) struct CityMemory {
+    pub(crate) controller: Box<dyn Controller>,
     /// For each shard, the index of the last feed entry that the service has processed.
     pub(super) positions: BTreeMap<u32, u64>,
-    pub(super) problems: Problems,
+    pub(crate) problems: Problems,
     /// The desired values that the last decision set for devices in other districts. They are kept for sending again
     /// until their shards are known to have received them.
     pub(super) delivery: Option<message::StepService>,
@@ -54,7 +54,7 @@ pub(super) struct CityMemory {
 impl CityMemory {
     /// Restores the service from its stored state. A state that cannot be decoded is reset, and that is reported as a
     /// problem for a day.
-    pub(super) fn restore(service: &Definition, state: &[u8], now: Timestamp) -> Self {
+    pub(crate) fn restore(service: &Definition, state: &[u8], now: Timestamp) -> Self {
         let mut memory = Self {
             controller: service.create(),
             positions: BTreeMap::new(),
@@ -110,7 +110,7 @@ impl CityMemory {
     /// Lets the service decide, and returns two requests. The first is the step to commit, still without log positions
     /// and state. The second has the desired values for other districts and all derived values. `problem` is reported
     /// in addition to the service's own problems.
-    pub(super) fn decide(
+    pub(crate) fn decide(
         &mut self,
         kind: &str,
         ctx: &Context<'_>,
@@ -161,7 +161,7 @@ impl CityMemory {
         (step, elsewhere)
     }
 
-    pub(super) fn process(&mut self, shard: ShardId, batch: &CityBatch, calendar: &Calendar) {
+    pub(crate) fn process(&mut self, shard: ShardId, batch: &CityBatch, calendar: &Calendar) {
         self.positions.insert(shard.0, batch.position.0);
         for one in &batch.readings {
             let reading = Reading::new(&one.device, one.key, one.value.as_ref(), one.observed).with_calendar(calendar);

@@ -11,10 +11,10 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::oneshot;
 use tokio::time::{Instant, timeout_at};
 
-use crate::city::CityFeed;
 use crate::message::Failure;
+use crate::runtime::city::CityFeed;
+use crate::runtime::shard::ShardContext;
 use crate::service::city_router::{CityBatch, CityRouter, Sources};
-use crate::shard::ShardContext;
 
 pub(crate) struct CityReader;
 

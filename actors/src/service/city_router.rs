@@ -9,8 +9,8 @@ use kvarter_cluster::LogIndex;
 use kvarter_control::{AttributeKey, Definition, Time, Value};
 use kvarter_conventions::InDistrict as _;
 
-use crate::city::FeedEntry;
 use crate::message::{self, fact};
+use crate::runtime::city::FeedEntry;
 use crate::service::listed_twins::ListedTwin;
 use crate::{AttributeNumber, Catalog, DeviceNumber, Kind, stable_name};
 
@@ -19,7 +19,7 @@ use crate::{AttributeNumber, Catalog, DeviceNumber, Kind, stable_name};
 const BACKLOG_MAX: usize = 250_000;
 
 /// The twins of one shard whose readings are processed.
-pub(super) type Sources = FnvHashMap<DeviceNumber, SourceTwin>;
+pub(crate) type Sources = FnvHashMap<DeviceNumber, SourceTwin>;
 
 #[derive(Clone)]
 pub(crate) struct SourceTwin {
@@ -32,21 +32,21 @@ pub(crate) struct SourceTwin {
 
 /// A batch of readings that the reader hands to a city-wide service.
 pub(crate) struct CityBatch {
-    pub(super) readings: Vec<CityReading>,
+    pub(crate) readings: Vec<CityReading>,
     /// The log index up to which this batch covers the feed.
-    pub(super) position: LogIndex,
+    pub(crate) position: LogIndex,
 }
 
 /// A reading of good quality, of an attribute that the service processes.
-pub(super) struct CityReading {
-    pub(super) device: Arc<str>,
-    pub(super) key: AttributeKey,
-    pub(super) value: Value,
-    pub(super) observed: Time,
+pub(crate) struct CityReading {
+    pub(crate) device: Arc<str>,
+    pub(crate) key: AttributeKey,
+    pub(crate) value: Value,
+    pub(crate) observed: Time,
 }
 
 #[derive(Default)]
-pub(super) struct CityRouter {
+pub(crate) struct CityRouter {
     /// The twins whose readings any service processes, plus twins of the same kinds that were registered after the
     /// services listed theirs.
     sources: Sources,
@@ -68,7 +68,7 @@ struct Route {
 impl CityRouter {
     /// Takes the service's buffered readings after the log entry `after`. From now on, the router buffers further
     /// readings for this service.
-    pub(super) fn take(&mut self, service: &Definition, listed: &Arc<Sources>, after: LogIndex) -> CityBatch {
+    pub(crate) fn take(&mut self, service: &Definition, listed: &Arc<Sources>, after: LogIndex) -> CityBatch {
         let known = self.routes.remove(service.kind);
         if known.as_ref().is_none_or(|route| !Arc::ptr_eq(&route.listed, listed)) {
             self.sources.extend(Sources::clone(listed));
@@ -86,7 +86,7 @@ impl CityRouter {
 
     /// Buffers the readings of `entries`, which cover the log after `after` up to `through`. Services that have not yet
     /// read up to `after` are skipped, since they would have a gap.
-    pub(super) fn read(&mut self, after: LogIndex, entries: &[FeedEntry], through: LogIndex, catalog: &Catalog) {
+    pub(crate) fn read(&mut self, after: LogIndex, entries: &[FeedEntry], through: LogIndex, catalog: &Catalog) {
         let continues = |route: &&mut Route| route.read >= after && route.readings.len() < BACKLOG_MAX;
         let mut routes: Vec<&mut Route> = self.routes.values_mut().filter(continues).collect();
         for entry in entries {
@@ -134,7 +134,7 @@ fn route(reported: &message::ReadingsReported, index: LogIndex, sources: &Source
 }
 
 /// Selects from `twins` those whose readings `service` processes.
-pub(super) fn sources(service: &Definition, twins: &[ListedTwin<'_>], catalog: &Catalog) -> Sources {
+pub(crate) fn sources(service: &Definition, twins: &[ListedTwin<'_>], catalog: &Catalog) -> Sources {
     let read = twins.iter().filter(|twin| reads(service, twin.kind()));
     read.flat_map(|twin| {
         source(twin.number().0, twin.name(), twin.stable_name(), twin.kind(), twin.availability(), catalog)

@@ -14,11 +14,11 @@ use kvarter_control::Lookups;
 use kvarter_conventions::without_drills;
 use tokio::time::timeout;
 
-use crate::city::Inner;
 use crate::message::{self, Failure};
-use crate::read::is_listed_by_kind;
+use crate::runtime::city::Inner;
 use crate::service::city_calls::{Listing, STALENESS_MAX_MS, confirmed_index, list, look_up};
 use crate::service::listed_twins::{ListedTwin, ListedTwins};
+use crate::twins::read::is_listed_by_kind;
 use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
 
 /// How long to wait for a local replica to catch up with its leader. This is enough for several commits. After it, the

@@ -18,14 +18,14 @@ use ractor::{Actor, ActorProcessingErr, ActorRef};
 use tokio::sync::Semaphore;
 use tokio::time::{Instant, sleep, timeout};
 
-use crate::blocking::blocking;
 use crate::message::{FailureReason, ShardRequest, shard_reply::Reply, shard_request::Request};
+use crate::runtime::blocking::blocking;
+use crate::runtime::shard::{Answer, Inbox, Refusal, ShardContext};
 use crate::service::instance::Instance;
 use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_cause};
 use crate::service::router::Batch;
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ServiceContext, step, with_context};
-use crate::shard::{Answer, Inbox, Refusal, ShardContext};
 use crate::version::PROBLEMS_VERSION;
 
 /// Pause before a step is submitted again to an overloaded shard.

@@ -8,8 +8,9 @@ use kvarter_control::{
 use kvarter_conventions::{HolderKind, district_of_short};
 
 use crate::service::{migration, quality, role};
-use crate::state::desired_values::{Bound, DesiredValue};
-use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef, setting};
+use crate::twins::setting;
+use crate::twins::state::desired_values::{Bound, DesiredValue};
+use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef};
 
 /// The devices of a district by kind. Some may be retired by now.
 pub(crate) type Members = BTreeMap<String, BTreeSet<DeviceNumber>>;

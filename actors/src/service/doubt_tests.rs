@@ -5,9 +5,9 @@ use kvarter_control::{Time, ValueRef};
 use kvarter_conventions::time::MINUTE_US;
 
 use super::test_harness::TestShard;
-use crate::doubts::Doubts;
 use crate::message::{Doubt, SetExemption, shard_request::Request};
-use crate::request::samples;
+use crate::twins::doubts::Doubts;
+use crate::twins::request::samples;
 
 /// Whether a value is stored as uncertain, and the doubt that readers get, with the input that has failed.
 type Verdict<'a> = (bool, Option<(Doubt, &'a str)>);

@@ -5,9 +5,9 @@ use kvarter_control::{Mode, Twins as _, ValueRef};
 
 use super::district_twins::{DistrictTwins, Members};
 use super::test_harness::TestShard;
-use crate::conditions::{Notes, Scan};
+use crate::alarms::conditions::{Notes, Scan};
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
-use crate::request::samples;
+use crate::twins::request::samples;
 use crate::{DeviceNumber, Kind, Priority};
 
 const MONTH_US: i64 = 30 * 86_400 * 1_000_000;

@@ -16,6 +16,7 @@ use kvarter_control::{
 };
 
 pub(crate) use self::stored::has_new_settings;
+use crate::DeviceNumber;
 use crate::message::LogPosition;
 use crate::service::district_twins::{DistrictTwins, Members};
 use crate::service::event_time::EventTime;
@@ -23,7 +24,7 @@ use crate::service::problems::Problems;
 use crate::service::router::{Batch, Event, runs_with};
 use crate::service::trial::{DecidedPeriod, InstanceTrial};
 use crate::service::{ServiceContext, settings_hash, step};
-use crate::{DeviceNumber, setting};
+use crate::twins::setting;
 
 /// Between two decisions of a service, the readings that it needs to control its devices are checked for faults at this
 /// interval. They are not checked while the service replays old readings.
@@ -81,11 +82,11 @@ impl Pending {
     }
 }
 
-pub(super) struct Instance {
+pub(crate) struct Instance {
     /// The name of the service's twin: `{district}/{service}`.
     name: String,
     definition: Definition,
-    pub(super) controller: Box<dyn Controller>,
+    pub(crate) controller: Box<dyn Controller>,
     members: Arc<Members>,
     time: EventTime,
     /// Time of the newest reading imported since this instance was created. The values that the service computes are
@@ -133,7 +134,7 @@ impl Instance {
 
     /// Passes a batch of events, such as readings, to the service. Then lets the service decide for the current control
     /// period, without waiting for that period to end.
-    pub(super) fn process(&mut self, batch: Batch, ctx: ServiceContext<'_>, now: Timestamp) {
+    pub(crate) fn process(&mut self, batch: Batch, ctx: ServiceContext<'_>, now: Timestamp) {
         let known = std::mem::replace(&mut self.members, batch.members);
         self.adopt_items(&known, ctx, now);
         for (index, event) in batch.events {

@@ -6,13 +6,13 @@ use std::collections::BTreeMap;
 use fnv::FnvHashMap;
 use kvarter_control::{Desired, Exclusion, Identity, Quality, Reported, Role, Time, TwinId, Twins, Value, ValueRef};
 
-use crate::availability::exclusion;
 use crate::service::{quality, role};
-use crate::state::desired_values::Bound;
+use crate::twins::availability::exclusion;
+use crate::twins::state::desired_values::Bound;
 use crate::{Attribute, Catalog, DeviceNumber, Kind, Priority, TwinRef, message, stable_name};
 
 #[derive(Clone, Copy)]
-pub(super) enum ListedTwin<'a> {
+pub(crate) enum ListedTwin<'a> {
     InPlace(TwinRef<'a>),
     Copied(&'a message::Twin),
 }
@@ -39,14 +39,14 @@ pub(crate) struct ListedTwins<'a> {
 
 impl<'a> ListedTwin<'a> {
     /// The twin's device number within its shard.
-    pub(super) fn number(self) -> DeviceNumber {
+    pub(crate) fn number(self) -> DeviceNumber {
         match self {
             Self::InPlace(twin) => twin.number(),
             Self::Copied(twin) => DeviceNumber(twin.device),
         }
     }
 
-    pub(super) fn name(self) -> &'a str {
+    pub(crate) fn name(self) -> &'a str {
         match self {
             Self::InPlace(twin) => twin.name(),
             Self::Copied(twin) => &twin.name,
@@ -64,7 +64,7 @@ impl<'a> ListedTwin<'a> {
         stable_name(self.former_names()).unwrap_or(self.name())
     }
 
-    pub(super) fn kind(self) -> &'a str {
+    pub(crate) fn kind(self) -> &'a str {
         match self {
             Self::InPlace(twin) => twin.kind(),
             Self::Copied(twin) => &twin.kind,
@@ -79,7 +79,7 @@ impl<'a> ListedTwin<'a> {
     }
 
     /// Whether the twin is a record whose status marks it as closed.
-    pub(super) fn is_closed(self, catalog: &Catalog) -> bool {
+    pub(crate) fn is_closed(self, catalog: &Catalog) -> bool {
         let Some(kind) = catalog.kind(self.kind()).filter(|kind| !kind.closed.is_empty()) else { return false };
         let status = self.content(kind, "status");
         kind.closed.iter().any(|closed| closed == status)
@@ -140,7 +140,7 @@ impl<'a> ListedTwins<'a> {
     }
 
     /// Builds the list. If two twins have the same name, a search by name finds the later one.
-    pub(super) fn of(twins: impl IntoIterator<Item = ListedTwin<'a>>, catalog: &'a Catalog, service: &'a str) -> Self {
+    pub(crate) fn of(twins: impl IntoIterator<Item = ListedTwin<'a>>, catalog: &'a Catalog, service: &'a str) -> Self {
         let with_kind = |twin: ListedTwin<'a>| (twin, catalog.kind(twin.kind()).map(|kind| &**kind));
         let twins: Vec<_> = twins.into_iter().map(with_kind).collect();
         let ids = || twins.iter().map(|(twin, _)| *twin).zip((0..).map(TwinId));

@@ -8,9 +8,10 @@ use kvarter_model::migration::former_defaults;
 
 use crate::kind::Kind;
 use crate::message::ServiceProgram;
-use crate::state::desired_values::DesiredValue;
+use crate::twins::setting;
+use crate::twins::state::desired_values::DesiredValue;
 use crate::version::SAFE_DEFAULTS_VERSION;
-use crate::{Catalog, Priority, ShardState, TwinRef, setting};
+use crate::{Catalog, Priority, ShardState, TwinRef};
 
 /// The former defaults of `{district}/{service}`, if it is steering with them and they are not stored yet.
 pub(super) fn limits_in_use(state: &ShardState, kind: &Kind, service: &str) -> &'static [(&'static str, Value)] {
@@ -69,8 +70,8 @@ mod tests {
 
     use super::*;
     use crate::message::shard_request::Request;
-    use crate::request::samples;
     use crate::service::test_harness::TestShard;
+    use crate::twins::request::samples;
 
     fn catalog_at(version: u32) -> Catalog {
         let documents = Catalog::built_in().renewal(&std::collections::BTreeMap::new(), version).documents.into_iter();

@@ -7,8 +7,9 @@ use kvarter_conventions::time::HOUR_US;
 
 use super::test_harness::{SERVICE, TestShard};
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
-use crate::request::samples;
-use crate::{AttributeNumber, Priority, setting};
+use crate::twins::request::samples;
+use crate::twins::setting;
+use crate::{AttributeNumber, Priority};
 
 /// A shard whose bin `a/bin` has filled by 5 % a day for two weeks.
 fn shard_with_bin(has_ids: bool) -> TestShard {
@@ -129,6 +130,6 @@ fn a_reference_with_a_former_name_means_the_renamed_device() {
     shard.move_device("a/well", "a/sump");
     shard.move_device("a/sump", "a/pit");
     let pump = shard.state.device_named("a/pump").unwrap();
-    let (station, members) = crate::station::around(pump, shard.catalog.kind("pump").unwrap(), &shard.catalog);
+    let (station, members) = crate::twins::station::around(pump, shard.catalog.kind("pump").unwrap(), &shard.catalog);
     assert_eq!((station.as_str(), members.len()), ("a/pit", 2));
 }

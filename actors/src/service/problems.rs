@@ -15,8 +15,9 @@ use prost::{DecodeError, Message};
 use crate::catalog::is_built_in_service;
 use crate::kind::{Attribute, Kind, PROBLEM_BYTES_MAX};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
-use crate::state::ServiceRecord;
-use crate::{ActorState, ActorStatus, Catalog, ShardState, TwinRef, setting};
+use crate::twins::setting;
+use crate::twins::state::ServiceRecord;
+use crate::{ActorState, ActorStatus, Catalog, ShardState, TwinRef};
 
 const FAILED: &str = "service_failed";
 
@@ -35,7 +36,7 @@ const LOSS_SHOWN_US: i64 = DAY_US;
 /// The current problems of a service. They are part of its stored state, so that a leader change neither clears nor
 /// repeats an alarm.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Problems {
+pub(crate) struct Problems {
     /// The ongoing problems that the service reported in its last decision.
     #[prost(string, tag = "1")]
     standing: String,
@@ -85,7 +86,7 @@ impl Problems {
     }
 
     /// The value of the attribute `problem`; empty without problems.
-    pub(super) fn text(&self, now: Timestamp) -> String {
+    pub(crate) fn text(&self, now: Timestamp) -> String {
         let losses = self.losses.iter().filter(|(_, until_us)| **until_us > now.0);
         let mut parts: Vec<&str> = losses.map(|(loss, _)| loss.as_str()).collect();
         if !self.standing.is_empty() {
@@ -114,13 +115,13 @@ pub(super) fn is_lasting(failure: &Failure) -> bool {
 }
 
 /// Formats a failed request as the explanation of why a service is failing.
-pub(super) fn failure_cause(failure: &Failure) -> String {
+pub(crate) fn failure_cause(failure: &Failure) -> String {
     if failure.field.is_empty() { failure.message.clone() } else { format!("{}: {}", failure.field, failure.message) }
 }
 
 /// Formats a panic as the explanation of why a service is failing.
 pub(super) fn panic_cause(panic: Box<dyn Any + Send>) -> String {
-    format!("its code panicked ({})", crate::decide::panic_text(panic))
+    format!("its code panicked ({})", crate::twins::decide::panic_text(panic))
 }
 
 /// Returns the alarm conditions of a service's twin. If the service has failed, that condition comes first.

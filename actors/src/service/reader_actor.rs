@@ -20,13 +20,13 @@ use tokio::sync::{Semaphore, oneshot};
 use tokio::time::{Instant, sleep, timeout};
 
 use crate::ShardState;
-use crate::blocking::blocking;
-use crate::city::{CityFeed, FeedEntry};
 use crate::message::FailureReason;
+use crate::runtime::blocking::blocking;
+use crate::runtime::city::{CityFeed, FeedEntry};
+use crate::runtime::shard::{Inbox, ShardContext, ShardMessage};
+use crate::runtime::supervision::{ActorStatus, Restarts, spawn_supervised};
 use crate::service::district_actor::{Assignment, DistrictActor};
 use crate::service::router::{Batch, InstanceId, Router};
-use crate::shard::{Inbox, ShardContext, ShardMessage};
-use crate::supervision::{ActorStatus, Restarts, spawn_supervised};
 
 /// Maximum number of entries in one read of the feed.
 const ENTRIES_MAX: usize = 64;

@@ -14,8 +14,8 @@ use kvarter_trial::Sample;
 
 use self::meters::TrialMeters;
 use crate::message::{self, LogPosition, fact};
-use crate::reading::{Reading, ReadingMark};
 use crate::service::district_twins::Members;
+use crate::twins::reading::{Reading, ReadingMark};
 use crate::{AttributeNumber, Catalog, DeviceNumber, ShardState, ordinals};
 
 /// An instance counts as stalled if it has taken no step for `STALLED_AFTER` while its shard committed more than
@@ -33,8 +33,8 @@ pub(crate) struct Batch {
     /// The events, each with the index of its log entry.
     pub(super) events: Vec<(LogIndex, Event)>,
     /// The log position up to which this batch is complete.
-    pub(super) position: LogPosition,
-    pub(super) members: Arc<Members>,
+    pub(crate) position: LogPosition,
+    pub(crate) members: Arc<Members>,
 }
 
 pub(super) enum Event {
@@ -68,12 +68,12 @@ pub(super) enum Event {
 
 /// Identifies one service in one district (an instance), by indexes into the router's `districts` and `services`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct InstanceId {
+pub(crate) struct InstanceId {
     district: usize,
     service: usize,
 }
 
-pub(super) struct Router {
+pub(crate) struct Router {
     services: Vec<Definition>,
     /// The device kinds that any service reads, each with the indexes of the services that read it.
     kinds: Vec<(String, Vec<usize>)>,
@@ -136,7 +136,7 @@ impl Route {
 impl Router {
     /// Creates a router from the shard's state at index `applied`. It starts reading at the oldest stored cursor of its
     /// instances.
-    pub(super) fn new(services: Vec<Definition>, state: &ShardState, applied: LogIndex) -> Self {
+    pub(crate) fn new(services: Vec<Definition>, state: &ShardState, applied: LogIndex) -> Self {
         let mut kinds: BTreeMap<String, Vec<usize>> = BTreeMap::new();
         for (index, service) in services.iter().enumerate() {
             service.sees.iter().for_each(|kind| kinds.entry(kind.clone()).or_default().push(index));
@@ -163,7 +163,7 @@ impl Router {
     }
 
     /// Returns the log index after which reading continues.
-    pub(super) fn position(&self) -> LogIndex {
+    pub(crate) fn position(&self) -> LogIndex {
         LogIndex(self.position.index)
     }
 
@@ -176,13 +176,13 @@ impl Router {
     }
 
     /// Returns the service instances to which events are currently routed.
-    pub(super) fn instances(&self) -> Vec<InstanceId> {
+    pub(crate) fn instances(&self) -> Vec<InstanceId> {
         self.routes().map(|(id, _)| id).collect()
     }
 
     /// Returns the service instances that need their waiting events now. The other instances would not make a decision
     /// on theirs yet, so those can wait for the next regular batch.
-    pub(super) fn due_instances(&self) -> Vec<InstanceId> {
+    pub(crate) fn due_instances(&self) -> Vec<InstanceId> {
         self.routes().filter(|(_, route)| route.is_due()).map(|(id, _)| id).collect()
     }
 
@@ -193,21 +193,21 @@ impl Router {
         })
     }
 
-    pub(super) fn definition(&self, id: InstanceId) -> &Definition {
+    pub(crate) fn definition(&self, id: InstanceId) -> &Definition {
         &self.services[id.service]
     }
 
     /// Returns the name of the instance's twin: `{district}/{service}`.
-    pub(super) fn name(&self, id: InstanceId) -> String {
+    pub(crate) fn name(&self, id: InstanceId) -> String {
         self.definition(id).twin_name(&self.districts[id.district].name)
     }
 
-    pub(super) fn members(&self, id: InstanceId) -> Arc<Members> {
+    pub(crate) fn members(&self, id: InstanceId) -> Arc<Members> {
         Arc::clone(&self.districts[id.district].members)
     }
 
     /// Returns the log index up to which the instance already has the entries.
-    pub(super) fn seen(&self, id: InstanceId) -> LogIndex {
+    pub(crate) fn seen(&self, id: InstanceId) -> LogIndex {
         self.districts[id.district].routes[id.service]
             .as_ref()
             .map_or(self.position(), |route| LogIndex(route.after.index))
@@ -299,7 +299,7 @@ impl Router {
     }
 
     /// Takes the instance's events since its last batch.
-    pub(super) fn batch(&mut self, id: InstanceId) -> Batch {
+    pub(crate) fn batch(&mut self, id: InstanceId) -> Batch {
         let mut events = Vec::new();
         let mut position = self.position;
         if let Some(route) = &mut self.districts[id.district].routes[id.service] {
@@ -317,7 +317,7 @@ impl Router {
     }
 
     /// Processes the entry after [`Self::position`].
-    pub(super) fn read(&mut self, index: LogIndex, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
+    pub(crate) fn read(&mut self, index: LogIndex, facts: &message::Facts, state: &ShardState, catalog: &Catalog) {
         let all = facts.facts.iter().filter_map(|fact| fact.fact.as_ref());
         if all.clone().any(|fact| self.meters.is_changed_by(fact)) {
             self.find_meters(state);
@@ -487,7 +487,7 @@ fn reading_event(reading: &Reading<'_>, mark: ReadingMark, key: AttributeKey, ob
 }
 
 /// Whether a service runs in a district with these devices.
-pub(super) fn runs_with(service: &Definition, members: &Members) -> bool {
+pub(crate) fn runs_with(service: &Definition, members: &Members) -> bool {
     service.runs_with.iter().any(|kind| members.get(*kind).is_some_and(|numbers| !numbers.is_empty()))
 }
 

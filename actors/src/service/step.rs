@@ -5,8 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_control::{BASELINE, Change, Decisions, DesiredChange, NewRecord, Twins, Value};
 use kvarter_trace::{Span, SpanKind};
 
-use crate::decide::accept_desired;
 use crate::message::{self, PatchDesired};
+use crate::twins::decide::accept_desired;
 use crate::version::{BASELINE_VERSION, DOUBTS_VERSION};
 use crate::{Catalog, Kind};
 

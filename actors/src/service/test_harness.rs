@@ -7,11 +7,11 @@ use kvarter_control::{Definition, Forecast, Service, Time, ValueRef};
 
 use crate::kind::Kind;
 use crate::message::{self, ShardRequest, shard_reply::Reply, shard_request::Request};
-use crate::request::samples;
 use crate::service::ServiceContext;
 use crate::service::instance::Instance;
 use crate::service::problems::{failure_cause, failure_report};
 use crate::service::router::{InstanceId, Router};
+use crate::twins::request::samples;
 use crate::{Catalog, Decider, Limits, ShardState, TwinValue};
 
 /// The name of the twin of the service under test, whose kind must be `lighting`.

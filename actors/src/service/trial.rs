@@ -11,9 +11,10 @@ use kvarter_control::{Context, Decisions, Definition, Mode, Time, Value, playboo
 use kvarter_conventions::last_part;
 use kvarter_trial::{KIND, Ledger, Mark, Marks, RunningTrial, Sample, TrialPlan};
 
+use crate::records::trials;
 use crate::service::ServiceContext;
 use crate::service::district_twins::{DistrictTwins, Members};
-use crate::{Class, DeviceNumber, Priority, ShardState, TwinRef, TwinValue, trials};
+use crate::{Class, DeviceNumber, Priority, ShardState, TwinRef, TwinValue};
 
 /// A service instance's active trial (an experiment that measures its saving against the previous control), if it has
 /// one.

@@ -12,7 +12,7 @@ mod orphans;
 mod repairs;
 mod retention;
 #[expect(dead_code, reason = "the tests within the crate use the rest")]
-#[path = "../../src/request/samples.rs"]
+#[path = "../../src/twins/request/samples.rs"]
 mod samples;
 mod schedules;
 mod test_harness;

@@ -10,9 +10,9 @@ use kvarter_control::{Time, Value, ValueRef};
 use kvarter_conventions::district_of_short;
 
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
-use crate::request::samples::{self, NOW_US};
 use crate::scheduler::planner::{Answers, Counting, Planner};
 use crate::scheduler::{PlanContext, count, read};
+use crate::twins::request::samples::{self, NOW_US};
 use crate::{Catalog, Decider, Limits, Reader, ShardState, StreamId, TwinRef};
 
 /// Index of the shard with the district `quay`. All other districts, including `city`, are in shard 0.

@@ -7,8 +7,8 @@ use proptest::prelude::*;
 
 use super::*;
 use crate::message::{shard_reply::Reply, shard_request::Request};
-use crate::request::samples;
 use crate::service::test_harness::TestShard;
+use crate::twins::request::samples;
 use crate::{Priority, Reader};
 
 const SERVICE: &str = "city/waste";

@@ -7,10 +7,10 @@ use kvarter_cluster::Timestamp;
 use kvarter_control::{Time, TwinId, Value};
 
 use super::Instance;
-use crate::decide::STEP_PARTS_MAX;
 use crate::kind::READINGS_HEARD;
 use crate::message::{self, shard_request::Request};
 use crate::service::step;
+use crate::twins::decide::STEP_PARTS_MAX;
 
 /// If the service's state has changed but it has no new desired values, the state is stored this long after the
 /// service's last commit.
@@ -23,7 +23,7 @@ impl Instance {
     /// Returns the request that is due at `now`, if any. That is either a step with all changes since the last step, or
     /// the retirement of the service's twin, which also deletes its stored data. If the outcome of the request is
     /// unknown, the instance must be created again from the shard's state.
-    pub(in crate::service) fn due_request(&mut self, now: Timestamp) -> Option<Request> {
+    pub(crate) fn due_request(&mut self, now: Timestamp) -> Option<Request> {
         if self.is_over() {
             return Some(Request::RetireDevice(message::RetireDevice { name: self.name.clone(), with_holds: false }));
         }
@@ -75,7 +75,7 @@ impl Instance {
     }
 
     /// Records that the last step was committed.
-    pub(in crate::service) fn on_committed(&mut self, now: Timestamp) {
+    pub(crate) fn on_committed(&mut self, now: Timestamp) {
         self.stored = Some(self.seen);
         self.stored_at = Time(now.0);
         self.pending.is_state_changed = false;

@@ -69,7 +69,7 @@ pub(crate) fn has_new_settings(twin: TwinRef<'_>, state: &ShardState, catalog: &
 impl Instance {
     /// Restores a service's instance from the shard's state. If no log position is stored for the instance, it starts
     /// reading after the log entry `start`.
-    pub(in crate::service) fn new(
+    pub(crate) fn new(
         definition: Definition,
         name: String,
         members: Arc<Members>,

@@ -5,12 +5,12 @@ use kvarter_control::kinds::{self, Luminaire, lighting, luminaire};
 use kvarter_control::{AttributeKey, Definition, Kind as _, Reading, Scope, Service};
 
 use super::*;
-use crate::conditions::Scan;
-use crate::decide::STEP_PARTS_MAX;
+use crate::alarms::conditions::Scan;
 use crate::message::shard_reply::Reply;
-use crate::request::samples;
 use crate::service::city_memory::CityMemory;
 use crate::service::test_harness::{SERVICE as NAME, TestShard};
+use crate::twins::decide::STEP_PARTS_MAX;
+use crate::twins::request::samples;
 use crate::version::PROBLEMS_VERSION;
 
 /// Invalid protobuf: a field whose length exceeds the remaining bytes.

@@ -11,8 +11,9 @@ use kvarter_trial::{KIND, Sample};
 
 use super::{Event, InstanceId, Router};
 use crate::message::{self, fact::Fact};
-use crate::reading::Reading;
-use crate::{Catalog, DeviceNumber, ShardState, trials};
+use crate::records::trials;
+use crate::twins::reading::Reading;
+use crate::{Catalog, DeviceNumber, ShardState};
 
 #[derive(Default)]
 pub(super) struct TrialMeters {

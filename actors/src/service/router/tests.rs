@@ -12,9 +12,9 @@ use super::*;
 use crate::Priority;
 use crate::message::shard_reply::Reply;
 use crate::message::shard_request::Request;
-use crate::request::samples;
 use crate::service::step;
 use crate::service::test_harness::{SERVICE, TestShard};
+use crate::twins::request::samples;
 
 /// A test service that counts its readings, and sets each lamp to the last value that it received from that lamp.
 #[derive(Clone, PartialEq, Message)]
@@ -71,7 +71,7 @@ impl Service for Echo {
 }
 
 fn minute(number: i64) -> Timestamp {
-    Timestamp(crate::request::samples::NOW_US + number * MINUTE_US)
+    Timestamp(crate::twins::request::samples::NOW_US + number * MINUTE_US)
 }
 
 fn lamp(mut shard: TestShard) -> TestShard {
@@ -139,7 +139,7 @@ fn a_twin_shows_when_the_service_that_gave_its_reason_is_off_or_gone() {
     })));
     let lacks_service = |shard: &TestShard, now: Timestamp| {
         let lamp = shard.state.device_named("a/lamp").unwrap();
-        crate::explainer::lacks_service(lamp, &shard.state, &shard.catalog, now.0)
+        crate::twins::explainer::lacks_service(lamp, &shard.state, &shard.catalog, now.0)
     };
     assert_eq!([0, 2].map(|number| lacks_service(&shard, minute(number))), [false, true]);
     set_mode(&mut shard, "off");

@@ -12,9 +12,9 @@ use prost::Message;
 
 use crate::Priority;
 use crate::message::{self, shard_reply::Reply, shard_request::Request};
-use crate::request::samples;
 use crate::service::has_new_settings;
 use crate::service::test_harness::{SERVICE, TestShard};
+use crate::twins::request::samples;
 
 const RECORD: &str = "a/trial-lighting-1";
 

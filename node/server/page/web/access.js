@@ -1,6 +1,6 @@
 // Who uses the page, and what they may do. The nodes check every call; this only decides what the page offers.
 //
-// Scopes are matched as in `actors/access/src/scope.rs`, and changes need the permissions of `actors/src/authorization.rs`.
+// Scopes are matched as in `actors/access/src/scope.rs`, and changes need the permissions of `actors/src/twins/authorization.rs`.
 import { CallError, isSignedOut, read } from "./api.js";
 import { computed, signal } from "./vendor/preact.js";
 import { pause } from "./wait.js";

@@ -1,4 +1,4 @@
-// Lists the connectors, and binds devices to them. The rules are those of `actors/src/decide/bindings.rs`.
+// Lists the connectors, and binds devices to them. The rules are those of `actors/src/twins/decide/bindings.rs`.
 import { holdMaxMs, may, maySome } from "./access.js";
 import { change } from "./api.js";
 import { getTwins, listTwins, useList, useRead } from "./parts.js";

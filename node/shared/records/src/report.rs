@@ -131,7 +131,8 @@ mod tests {
 
     #[test]
     fn rejecting_and_reopening_write_the_same_changes_as_the_page() {
-        let examples: serde_json::Value = serde_json::from_str(include_str!("../../../tests/shared-rules.json")).unwrap();
+        let examples: serde_json::Value =
+            serde_json::from_str(include_str!("../../../tests/shared-rules.json")).unwrap();
         let plain = |(attribute, value): Change| {
             let value = match value.kind {
                 Some(value::Kind::Text(text)) => text.into(),

@@ -316,7 +316,8 @@ fn the_page_and_the_sheets_have_no_untranslated_word() {
 
 #[test]
 fn gains_add_up_as_on_the_page() {
-    let examples: serde_json::Value = serde_json::from_str(include_str!("../../../../tests/shared-rules.json")).unwrap();
+    let examples: serde_json::Value =
+        serde_json::from_str(include_str!("../../../../tests/shared-rules.json")).unwrap();
     let gain = |numbers: &serde_json::Value| {
         let (amount, unpriced, money, co2_kg) = serde_json::from_value(numbers.clone()).unwrap();
         Gain { amount, unpriced, money, co2_kg }
