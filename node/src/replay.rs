@@ -123,7 +123,7 @@ impl ReplayArguments {
             Box::pin(Registry::read(&own_kinds, &self.lists, &mut files, &self.readings, transit.as_ref(), zone_name));
         let Registry { kinds, zone, ids, devices, listed, buses } =
             crate::arguments::runtime()?.block_on(registered)?;
-        let mut recording = Recording::read(files, &ids, &time::now().to_zoned(zone.clone()))?;
+        let mut recording = Recording::read(files, &ids, &time::now().to_zoned_datetime(zone.clone()))?;
         recording.add(buses.series, &buses.description);
 
         let default_step = if transit.is_some() { play::BUS_STEP } else { play::default_step(&recording) };

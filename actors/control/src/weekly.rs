@@ -139,7 +139,7 @@ mod tests {
     /// The time this many minutes after midnight in Copenhagen; of two such times, the first.
     fn on(date: Date, minutes: i8) -> Time {
         let shown = date.at(minutes / 60, minutes % 60, 0, 0);
-        Time(shown.to_zoned(copenhagen()).unwrap().timestamp().as_microsecond())
+        Time(shown.to_zoned_datetime(copenhagen()).unwrap().timestamp().as_microsecond())
     }
 
     /// 100 from eight to nine o'clock in Copenhagen, otherwise 10, for eight weeks until `until`.

@@ -92,7 +92,7 @@ impl Pattern {
 
     /// Midnight is 12 hours before noon, also when the clocks are changed.
     pub fn midnight_s(&self, day: Date) -> Option<i64> {
-        let noon = day.at(12, 0, 0, 0).to_zoned(self.time_zone.clone()).ok()?;
+        let noon = day.at(12, 0, 0, 0).to_zoned_datetime(self.time_zone.clone()).ok()?;
         Some(noon.timestamp().as_second() - DAY_S / 2)
     }
 
@@ -105,7 +105,7 @@ impl Pattern {
     }
 
     pub fn day_of(&self, at_s: i64) -> Date {
-        jiff::Timestamp::from_second(at_s).unwrap_or_default().to_zoned(self.time_zone.clone()).date()
+        jiff::Timestamp::from_second(at_s).unwrap_or_default().to_zoned_datetime(self.time_zone.clone()).date()
     }
 }
 

@@ -188,7 +188,7 @@ mod tests {
     #[test]
     fn no_window_is_skipped_or_repeated_when_the_clocks_change() {
         let zone = TimeZone::get("Europe/Copenhagen").unwrap();
-        let shown = |time: Time| Timestamp::from_microsecond(time.0).unwrap().to_zoned(zone.clone());
+        let shown = |time: Time| Timestamp::from_microsecond(time.0).unwrap().to_zoned_datetime(zone.clone());
         let window = |hours: &str, date| {
             let window = hours.parse::<Hours>().unwrap().on(date, &zone, Point::default()).unwrap();
             [window.start, window.end].map(|time| shown(time).strftime("%H:%M%z").to_string()).join(" ")

@@ -227,7 +227,11 @@ mod tests {
     fn overdue(hours: SilentHours, since: &str, timeout_us: i64) -> String {
         let since_us = zone().to_timestamp(since.parse().unwrap()).unwrap().as_microsecond();
         let overdue_us = hours.at(zone(), Some(TROMSO)).overdue_at_us(since_us, timeout_us);
-        Timestamp::from_microsecond(overdue_us).unwrap().to_zoned(zone()).strftime("%Y-%m-%d %H:%M").to_string()
+        Timestamp::from_microsecond(overdue_us)
+            .unwrap()
+            .to_zoned_datetime(zone())
+            .strftime("%Y-%m-%d %H:%M")
+            .to_string()
     }
 
     #[test]

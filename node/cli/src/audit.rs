@@ -133,7 +133,7 @@ impl AuditArguments {
     }
 
     async fn request(&self, client: &Client, zone: &TimeZone) -> anyhow::Result<ListAuditEntriesRequest> {
-        let now = time::now().to_zoned(zone.clone());
+        let now = time::now().to_zoned_datetime(zone.clone());
         let since = read_time(&self.since, &now)?;
         let until = self.until.as_ref().map(|until| read_time(until, &now)).transpose()?;
         ensure!(until.is_none_or(|until| since < until), "--until is not after --since {}", self.since);

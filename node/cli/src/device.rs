@@ -229,7 +229,7 @@ impl Device {
     }
 
     async fn report(&mut self, values: Vec<(String, Value)>) -> anyhow::Result<()> {
-        self.commits.push_back(self.gateway.report(&self.name, time::now().into(), values).await?);
+        self.commits.push_back(self.gateway.report(&self.name, time::system_time(time::now()), values).await?);
         Ok(())
     }
 

@@ -9,7 +9,7 @@ mod tests;
 use std::io::{self, BufWriter, IsTerminal as _, Write as _};
 
 use anyhow::{Context as _, bail, ensure};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::{Date, Weekday};
 use jiff::fmt::strtime;
 use jiff::tz::TimeZone;
@@ -91,7 +91,7 @@ impl Day {
     }
 
     /// The next working day is today while one of its tours has yet to begin.
-    fn seen_at(self, now: &Zoned, tours: &[Tour]) -> Self {
+    fn seen_at(self, now: &ZonedDateTime, tours: &[Tour]) -> Self {
         let is_ahead = |tour: &Tour| tour.bins > 0 && tour.begin > *now && tour.begin.date() == now.date();
         if matches!(self, Self::Next) && tours.iter().any(is_ahead) { Self::Today } else { self }
     }
@@ -177,7 +177,7 @@ impl DayArguments {
                 name.short()
             );
         }
-        let now = time::now().to_zoned(zone.clone());
+        let now = time::now().to_zoned_datetime(zone.clone());
         self.day.seen_at(&now, &tours).select(tours, now.date())
     }
 }

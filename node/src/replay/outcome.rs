@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use kvarter_actors::replay::{Episode, Journal};
 use kvarter_actors::{AttributeNumber, ShardState, TwinRef, ValueRef};
 use kvarter_api::DeviceName;
@@ -125,8 +125,8 @@ impl Outcome {
         episode.end.unwrap_or_else(|| self.end()).since(episode.begin)
     }
 
-    pub(super) fn local(&self, time: Time) -> Zoned {
-        Timestamp::from_microsecond(time.0).unwrap_or_default().to_zoned(self.zone.clone())
+    pub(super) fn local(&self, time: Time) -> ZonedDateTime {
+        Timestamp::from_microsecond(time.0).unwrap_or_default().to_zoned_datetime(self.zone.clone())
     }
 
     /// The twins of the services that have run, except that of alarms.

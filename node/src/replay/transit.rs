@@ -59,7 +59,7 @@ impl TimetableOptions {
             }
         };
         let zone = timetable::time_zone(feed, &self.selection)?;
-        let positions = files.take_positions(&time::now().to_zoned(zone.clone()))?;
+        let positions = files.take_positions(&time::now().to_zoned_datetime(zone.clone()))?;
         Ok(Some(Transit { feed, selection: &self.selection, zone, positions }))
     }
 }

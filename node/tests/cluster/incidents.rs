@@ -1,8 +1,8 @@
 //! An incident on real nodes, from readings to messages, while the node that runs its playbook is killed.
 use std::sync::atomic::Ordering;
-use std::time::SystemTime;
 
 use kvarter_api::{DeviceName, Gateway};
+use kvarter_kit::time::system_time;
 use tokio::task::JoinSet;
 
 use crate::notifications::{Webhooks, notifier};
@@ -33,7 +33,7 @@ async fn a_killed_node_repeats_and_loses_no_step_of_a_playbook() {
     let (gateway, _deliveries) = Gateway::open(cluster.client()).await.unwrap();
     let bin = DeviceName::new("park", "bin").unwrap();
     gateway.add_one(&bin).await.unwrap();
-    let now = SystemTime::from(kvarter_simulator::wall_clock());
+    let now = system_time(kvarter_simulator::wall_clock());
     gateway.report(&bin, now, vec![("status".to_owned(), "burning".into())]).await.unwrap().await.unwrap();
     webhooks.wait_for(&cluster, "raised playbook-message").await;
     assert!(!is_lit(&cluster).await.unwrap(), "the lamp waits for a person");

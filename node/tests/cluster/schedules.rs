@@ -1,8 +1,9 @@
 //! A rule that a district's operator puts on the command line, as its gateway sees it while the leader is killed.
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use kvarter_api::v1::Value;
 use kvarter_api::{Deliveries, Delivery, DeviceName, Gateway};
+use kvarter_kit::time::system_time;
 use kvarter_simulator::wall_clock;
 use tokio::time::timeout;
 
@@ -27,7 +28,7 @@ async fn speed_after(deliveries: &mut Deliveries, before: Option<f64>) -> Option
 }
 
 async fn report(gateway: &Gateway, gauge: &DeviceName, level: f64, age: Duration) {
-    let observed = SystemTime::from(wall_clock()) - age;
+    let observed = system_time(wall_clock()) - age;
     let values = vec![("currentLevel".to_owned(), Value::from(level))];
     gateway.report(gauge, observed, values).await.unwrap().await.unwrap();
 }

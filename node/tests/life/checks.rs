@@ -207,7 +207,7 @@ impl Figures {
 
 impl Periods {
     async fn read(pair: &Pair, device: &Tracked, length: Span) -> anyhow::Result<Self> {
-        let mut border = pair.birth.to_zoned(TimeZone::get(TIME_ZONE)?).start_of_day()?;
+        let mut border = pair.birth.to_zoned_datetime(TimeZone::get(TIME_ZONE)?).start_of_day()?;
         let mut borders = vec![border.timestamp()];
         while border.timestamp() <= pair.town.now() {
             border = border.checked_add(length)?;
@@ -286,7 +286,7 @@ fn unequal_spans(pair: &Pair) -> Vec<RangeInclusive<Timestamp>> {
 async fn compare_exports(pair: &Pair, period: &str, from: Timestamp) -> anyhow::Result<()> {
     let length = if period == "day" { Span::new().days(1) } else { Span::new().hours(1) };
     let until = pair.town.now();
-    let since = from.min(until).to_zoned(TimeZone::get(TIME_ZONE)?).checked_add(length)?.timestamp();
+    let since = from.min(until).to_zoned_datetime(TimeZone::get(TIME_ZONE)?).checked_add(length)?.timestamp();
     if since >= until {
         return Ok(());
     }

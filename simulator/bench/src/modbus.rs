@@ -3,7 +3,7 @@
 //! Start at [`ModbusPlan::run`]. `stations.rs` has the devices, which are served by this process.
 mod stations;
 
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use clap::Args;
@@ -11,6 +11,7 @@ use futures::StreamExt as _;
 use kvarter_api::Client;
 use kvarter_api::v1::{Twin, Value};
 use kvarter_kit::parse_duration;
+use kvarter_kit::time::system_time;
 use kvarter_local::{LocalCluster, start_logged};
 use kvarter_records::fieldbus::modbus;
 use kvarter_simulator::{Latencies, LatencySummary, register, wall_clock};
@@ -137,7 +138,7 @@ async fn ages(client: &Client, stations: &Stations) -> anyhow::Result<Vec<Option
     let mut ages = Vec::new();
     for names in stations.live.chunks(TWINS_PER_CALL) {
         let twins = client.twins_named(names, Duration::ZERO).await?;
-        let now = SystemTime::from(wall_clock());
+        let now = system_time(wall_clock());
         ages.extend(twins.iter().map(|twin| now.duration_since(stations::oldest_value(twin)?).ok()));
     }
     Ok(ages)

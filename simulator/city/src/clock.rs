@@ -25,11 +25,11 @@ pub fn wall_clock() -> Timestamp {
 
 /// The start of a new town: an hour before sunrise on a working day a month ago. Lamps burn then, and traffic grows.
 pub fn town_start(now: Timestamp) -> Timestamp {
-    let past = (now - TOWN_AGE).to_zoned(TimeZone::UTC).date();
+    let past = (now - TOWN_AGE).to_zoned_datetime(TimeZone::UTC).date();
     let is_working_day = |day: &Date| !matches!(day.weekday(), Weekday::Saturday | Weekday::Sunday);
     let days = (0..).filter_map(|days| past.checked_sub(days.days()).ok());
     let day = days.take(7).find(is_working_day).unwrap_or(past);
-    let midnight = day.to_zoned(TimeZone::UTC).map_or(now, |midnight| midnight.timestamp());
+    let midnight = day.to_zoned_datetime(TimeZone::UTC).map_or(now, |midnight| midnight.timestamp());
     let minutes = (0..24 * 60).map(|minute| midnight + SignedDuration::from_mins(minute));
     let sunrise = minutes.into_iter().find(|at| sun_height(*at, Preset::Village.centre()) > 0.0);
     sunrise.unwrap_or(midnight) - BEFORE_SUNRISE

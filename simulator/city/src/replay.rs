@@ -35,7 +35,7 @@ impl ReplaySpan {
     /// From the beginning of `first` to the end of `last`, as days in UTC. `None` if `last` is before `first`, or at
     /// the end of the calendar.
     pub fn days(first: Date, last: Date) -> Option<Self> {
-        let midnight = |date: Date| date.to_zoned(TimeZone::UTC).ok().map(|moment| moment.timestamp());
+        let midnight = |date: Date| date.to_zoned_datetime(TimeZone::UTC).ok().map(|moment| moment.timestamp());
         let span = Self { from: midnight(first)?, to: midnight(last.tomorrow().ok()?)? };
         (first <= last).then_some(span)
     }

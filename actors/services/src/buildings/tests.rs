@@ -25,7 +25,7 @@ fn aired_hours(town: &mut Harness) -> Vec<String> {
         town.report("hall", TEMPERATURE, 21.0);
         town.run();
         if town.ordered("hall", AIR_FLOW) > Some(0.0) {
-            let now = jiff::Timestamp::from_microsecond(town.now.0).unwrap().to_zoned(town.time_zone.clone());
+            let now = jiff::Timestamp::from_microsecond(town.now.0).unwrap().to_zoned_datetime(town.time_zone.clone());
             aired.push(now.strftime("%a %H").to_string());
         }
         town.advance(HOUR);

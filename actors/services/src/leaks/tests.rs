@@ -319,7 +319,7 @@ fn one_wrong_reading_at_night_is_no_leak_and_hides_none() {
 fn first_day_with_leak(town: &mut Harness, days: i64, leak_m3_h: f64) -> Option<i64> {
     for hour in 0..days * DAY_H {
         town.advance(HOUR);
-        let local = Timestamp::from_microsecond(town.now.0).unwrap().to_zoned(town.time_zone.clone());
+        let local = Timestamp::from_microsecond(town.now.0).unwrap().to_zoned_datetime(town.time_zone.clone());
         let use_m3_h = if (2..5).contains(&local.hour()) { 5.0 } else { 20.0 };
         let noise_m3_h = 0.1 * f64::from(local.day_of_year() % 3) + 0.001 * f64::from(local.hour());
         town.report("meter", INFLOW, use_m3_h + noise_m3_h + leak_m3_h);

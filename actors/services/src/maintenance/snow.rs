@@ -18,6 +18,6 @@ const SOUTHERN_WINTER_MONTHS: [i8; 5] = [5, 6, 7, 8, 9];
 pub(super) fn is_possible(day: i64, frost_day: Option<i64>, place: Option<Point>) -> bool {
     let is_southern = place.is_some_and(|place| place.latitude() < 0.0);
     let winter_months = if is_southern { SOUTHERN_WINTER_MONTHS } else { NORTHERN_WINTER_MONTHS };
-    let month = Timestamp::from_second(day * DAY_S).unwrap_or_default().to_zoned(TimeZone::UTC).month();
+    let month = Timestamp::from_second(day * DAY_S).unwrap_or_default().to_zoned_datetime(TimeZone::UTC).month();
     winter_months.contains(&month) || frost_day.is_some_and(|frost_day| day <= frost_day + AFTER_FROST_DAYS)
 }

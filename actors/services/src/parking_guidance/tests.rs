@@ -178,10 +178,11 @@ fn a_garage_that_fills_every_morning_is_expected_to_do_so_again() {
 fn forecasts_follow_local_time_when_the_clocks_change() {
     let mut centre = centre();
     let zone = centre.time_zone.clone();
-    let change = jiff::civil::date(2026, 3, 29).to_zoned(zone.clone()).unwrap().timestamp();
+    let change = jiff::civil::date(2026, 3, 29).to_zoned_datetime(zone.clone()).unwrap().timestamp();
     let half_hours = (change.as_microsecond() - START.0) / (30 * MINUTE_US);
     let report = |centre: &mut Harness, number: i64| {
-        let clock = jiff::Timestamp::from_microsecond(half_hour(number).0).unwrap().to_zoned(zone.clone()).time();
+        let clock =
+            jiff::Timestamp::from_microsecond(half_hour(number).0).unwrap().to_zoned_datetime(zone.clone()).time();
         // Forty cars arrive at eight o'clock and leave at six.
         count(centre, number, &[("near", if (8..18).contains(&clock.hour()) { 40 } else { 0 })]);
         (clock.hour(), clock.minute())

@@ -16,6 +16,7 @@ use kvarter_api::v1::{
     CommandAcknowledgement, CommandDelivery, CommandOutcome, ConnectRequest, DesiredState, ErrorReason, OpenStream,
     Value,
 };
+use kvarter_kit::time::system_time;
 use kvarter_simulator::wall_clock;
 use tokio::time::Instant;
 use tonic::Status;
@@ -108,7 +109,7 @@ pub(super) struct Tap {
 }
 
 pub(super) fn timestamp(time: jiff::Timestamp) -> prost_types::Timestamp {
-    std::time::SystemTime::from(time).into()
+    system_time(time).into()
 }
 
 impl Tap {

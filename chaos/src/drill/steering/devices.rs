@@ -96,7 +96,7 @@ impl Devices {
         let now = wall_clock();
         let CommandDelivery { alias, id, shard, epoch, deadline, .. } = delivery;
         let device = usize::try_from(*alias).ok().and_then(|alias| self.names.get(alias));
-        let admission = device.map(|device| self.ledger.admit(device, delivery, now.into()));
+        let admission = device.map(|device| self.ledger.admit(device, delivery, kvarter_kit::time::system_time(now)));
         let deed = (admission == Some(Admission::Execute)).then(|| {
             self.executed += 1;
             if !self.is_prompt && self.executed.is_multiple_of(FAILS_EVERY) { Deed::Failed } else { Deed::Done }

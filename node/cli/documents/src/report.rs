@@ -144,7 +144,7 @@ async fn last_month_with_data(client: &Client, report: &Report) -> anyhow::Resul
     }
     let mut border_times = Vec::new();
     for day in months.iter().copied().chain([period.now.date().tomorrow()?]) {
-        border_times.push(time::to_message(day.to_zoned(period.now.time_zone().clone())?.timestamp()));
+        border_times.push(time::to_message(day.to_zoned_datetime(period.now.time_zone().clone())?.timestamp()));
     }
     let request = ListGainsRequest { border_times, ..ListGainsRequest::default() };
     let mut all = Vec::new();

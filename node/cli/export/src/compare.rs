@@ -137,7 +137,7 @@ async fn read_inventory(
     zone: &TimeZone,
 ) -> anyhow::Result<Inventory> {
     let mut inventory = Inventory { meters: read_assets(client, meter_kind, per).await?, ..Inventory::default() };
-    let begin = years.before.first.to_zoned(zone.clone())?.timestamp();
+    let begin = years.before.first.to_zoned_datetime(zone.clone())?.timestamp();
     let mut request = ListTwinsRequest {
         parent: "districts/-".to_owned(),
         kind: meter_kind.to_owned(),

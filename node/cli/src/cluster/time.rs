@@ -47,7 +47,7 @@ impl Call for TimeCommand {
         let advice = "nothing was changed: if the nodes show the right time, add --yes to delete what has expired";
         ensure!(yes || output::is_confirmed(question, advice)?, "nothing was changed");
         let now = Timestamp::now();
-        client.confirm_time(now.into()).await?;
+        client.confirm_time(kvarter_kit::time::system_time(now)).await?;
         Ok(output.print(&json!({ "confirmed_time": now.to_string() }), format!("the time is confirmed: {shown}"))?)
     }
 }

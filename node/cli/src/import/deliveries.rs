@@ -116,7 +116,7 @@ impl ListedDelivery {
 }
 
 fn table(deliveries: &[ListedDelivery], zone: &TimeZone) -> Table {
-    let shown = |time: Timestamp, format: &str| time.to_zoned(zone.clone()).strftime(format).to_string();
+    let shown = |time: Timestamp, format: &str| time.to_zoned_datetime(zone.clone()).strftime(format).to_string();
     let mut table =
         Table::new(&["ID", "RECEIVED", "CONNECTOR", "FILE", "STATE", "NEW", "CORRECTED", "STAYED", "REPEATS", "SPAN"]);
     for ListedDelivery { record, state } in deliveries {

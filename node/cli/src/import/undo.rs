@@ -128,7 +128,7 @@ fn parent(district: Option<DistrictName>) -> String {
 
 fn table(imports: &[Import], zone: &TimeZone) -> Table {
     let shown = |time: Option<prost_types::Timestamp>, format: &str| {
-        let zoned = time.map(|time| time::from_message(time).to_zoned(zone.clone()));
+        let zoned = time.map(|time| time::from_message(time).to_zoned_datetime(zone.clone()));
         zoned.map(|zoned| zoned.strftime(format).to_string()).unwrap_or_default()
     };
     let mut table = Table::new(&["ID", "IMPORTED", "BY", "DISTRICT", "FILE", "DEVICES", "VALUES", "SPAN", "STATE"]);

@@ -80,7 +80,7 @@ impl LeaveArguments {
         let successor = self.to.unwrap_or_else(|| holdings.name_of_caller());
         let mut inventory = Inventory::new(&colleague, &holdings);
         access::list(&colleague, &holdings, now, &zone, &mut inventory);
-        work::list(&colleague, &holdings, &successor, &now.to_zoned(zone.clone()), &mut inventory);
+        work::list(&colleague, &holdings, &successor, &now.to_zoned_datetime(zone.clone()), &mut inventory);
         if self.end {
             Box::pin(end::end_access(&colleague, &holdings, self.holds, &zone, client, &mut inventory)).await?;
         }

@@ -126,7 +126,7 @@ fn swap_line(RotaSwap { receiver, days, hours }: &RotaSwap, state: RotaSwapState
 }
 
 fn moment(time: Timestamp, zone: &TimeZone) -> String {
-    time.to_zoned(zone.clone()).strftime("%a %Y-%m-%d %H:%M%:z").to_string()
+    time.to_zoned_datetime(zone.clone()).strftime("%a %Y-%m-%d %H:%M%:z").to_string()
 }
 
 fn table(stored: &StoredRota, zone: &TimeZone) -> Table {

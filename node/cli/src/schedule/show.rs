@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{
@@ -229,8 +229,8 @@ fn zone(preview: &SchedulePreview) -> TimeZone {
     TimeZone::get(&preview.time_zone).unwrap_or(TimeZone::UTC)
 }
 
-fn local(time: Timestamp, zone: &TimeZone) -> Zoned {
-    time::from_message(time).to_zoned(zone.clone())
+fn local(time: Timestamp, zone: &TimeZone) -> ZonedDateTime {
+    time::from_message(time).to_zoned_datetime(zone.clone())
 }
 
 pub(super) fn stored_json(stored: &StoredSchedule) -> Json {

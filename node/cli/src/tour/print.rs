@@ -2,7 +2,7 @@
 
 use std::io::{self, Write};
 
-use jiff::{SignedDuration, Zoned};
+use jiff::{SignedDuration, ZonedDateTime};
 use kvarter_api::v1::Attribute;
 use kvarter_conventions::short;
 use kvarter_import::sheet::{Dialect, Writer};
@@ -42,7 +42,7 @@ pub(super) fn sheet(tour: &Tour, waste_kinds: &Attribute, language: Language) ->
     format!("{heading}\n{summary}\n{planned}\n\n{}", stops(tour, waste_kinds, language))
 }
 
-fn local_clock(time: &Zoned, language: Language) -> String {
+fn local_clock(time: &ZonedDateTime, language: Language) -> String {
     text!(language, "sheet-clock", hour = time.strftime("%H").to_string(), minute = time.strftime("%M").to_string())
 }
 
@@ -138,11 +138,11 @@ fn action(stop: &Stop) -> &'static str {
     if stop.is_unloading { "unload" } else { "empty" }
 }
 
-fn clock(time: &Zoned) -> String {
+fn clock(time: &ZonedDateTime) -> String {
     nearest_minute(time).strftime("%H:%M").to_string()
 }
 
 /// For formats without seconds. Reasons round their times, too.
-fn nearest_minute(time: &Zoned) -> Zoned {
+fn nearest_minute(time: &ZonedDateTime) -> ZonedDateTime {
     time.saturating_add(SignedDuration::from_secs(30))
 }

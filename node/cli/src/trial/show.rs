@@ -375,7 +375,7 @@ fn counted(count: usize, thing: &str) -> String {
 
 fn date(time: Option<Timestamp>, trial: &Trial) -> String {
     let zone = TimeZone::get(&trial.time_zone).unwrap_or(TimeZone::UTC);
-    time.map_or_else(|| "-".to_owned(), |time| time::from_message(time).to_zoned(zone).date().to_string())
+    time.map_or_else(|| "-".to_owned(), |time| time::from_message(time).to_zoned_datetime(zone).date().to_string())
 }
 
 fn row(name: &str, text: &str) -> String {

@@ -2,13 +2,14 @@
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use futures::future::try_join;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Kind, ReadingRejectionReason, Value};
 use kvarter_api::{ApiError, ClusterClock, Commit, DeviceName, ReportError};
 use kvarter_conventions::Backoff;
+use kvarter_kit::time::system_time;
 use kvarter_trace::Span;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore, mpsc, oneshot, watch};
 use tokio::time::{Instant, timeout};
@@ -398,9 +399,9 @@ async fn queue(
     directory: &Directory<'_>,
 ) -> Result<Commit, ReportError> {
     if observation.is_uncertain {
-        directory.gateway.report_uncertain(name, SystemTime::from(time), values).await
+        directory.gateway.report_uncertain(name, system_time(time), values).await
     } else {
-        directory.gateway.report(name, SystemTime::from(time), values).await
+        directory.gateway.report(name, system_time(time), values).await
     }
 }
 

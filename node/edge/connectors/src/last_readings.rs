@@ -140,6 +140,7 @@ fn hashed(bytes: &[u8]) -> u64 {
 #[cfg(test)]
 mod tests {
     use kvarter_api::v1::ReportedAttribute;
+    use kvarter_kit::time::system_time;
 
     use super::*;
 
@@ -183,7 +184,7 @@ mod tests {
         let reported = ReportedAttribute {
             attribute: "powerState".to_owned(),
             value: Some("on".into()),
-            observe_time: Some(SystemTime::from(after_noon(2)).into()),
+            observe_time: Some(system_time(after_noon(2)).into()),
             ..ReportedAttribute::default()
         };
         let mut last = LastReadings::of(&Twin { reported: vec![reported], ..Twin::default() });

@@ -11,13 +11,14 @@ use opcua::client::transport::{
     Connector, RequestRecv, SecureChannelEventLoop, SecureChannelState, TransportConfiguration, TransportPollResult,
 };
 use opcua::client::{AsyncSecureChannel, SessionRetryPolicy};
+use opcua::core::sync::RwLock;
 use opcua::core::{RequestMessage, ResponseMessage};
 use opcua::crypto::CertificateStore;
 use opcua::types::{
     CloseSecureChannelRequest, ContextOwned, DateTime, DecodingOptions, EndpointDescription, Error, NamespaceMap,
     NodeId, RequestHeader, StatusCode,
 };
-use parking_lot::{Mutex, RwLock};
+use parking_lot::Mutex;
 use tokio::net::TcpStream;
 use tokio::time::timeout;
 

@@ -5,7 +5,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, bail, ensure};
 use csv::StringRecord;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::{DateTime, datetime};
 use kvarter_conventions::name_part;
 use kvarter_conventions::time::DAY_MINUTES;
@@ -70,7 +70,7 @@ pub struct FileOptions {
 
 impl FileOptions {
     /// The citizens' reports in the order of their opening, and remarks about the file.
-    pub fn read(&self, now: Zoned) -> anyhow::Result<(Vec<PastReport>, Vec<String>)> {
+    pub fn read(&self, now: ZonedDateTime) -> anyhow::Result<(Vec<PastReport>, Vec<String>)> {
         let content = Content::open(&self.file)?;
         let sheet = Sheet::read(&content, self.sheet.as_deref(), |header| self.columns_in(header).len())?;
         let mut reader = RowReader {

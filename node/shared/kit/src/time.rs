@@ -1,8 +1,10 @@
 //! Times as people write and read them. Those without an offset are in the city's time zone.
 
+use std::time::SystemTime;
+
 use jiff::civil::{Date, DateTime, Time};
 use jiff::tz::{AmbiguousOffset, TimeZone};
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use kvarter_api::v1::Attribute;
 use kvarter_api::{Client, ClusterClock};
 
@@ -20,6 +22,10 @@ pub fn now() -> Timestamp {
 pub fn of(clock: &ClusterClock) -> Timestamp {
     let time = Timestamp::try_from(clock.now()).and_then(|time| Timestamp::from_microsecond(time.as_microsecond()));
     time.unwrap_or_else(|_absurd| now())
+}
+
+pub fn system_time(time: Timestamp) -> SystemTime {
+    time.try_into().expect("on Unix, a system time holds any timestamp")
 }
 
 pub fn to_message(time: Timestamp) -> prost_types::Timestamp {
@@ -44,9 +50,9 @@ pub async fn city_zone(client: &Client) -> anyhow::Result<TimeZone> {
 }
 
 /// The cluster's time in the city's time zone.
-pub async fn city_now(client: &Client) -> anyhow::Result<Zoned> {
+pub async fn city_now(client: &Client) -> anyhow::Result<ZonedDateTime> {
     let zone = city_zone(client).await?;
-    Ok(of(client.clock()).to_zoned(zone))
+    Ok(of(client.clock()).to_zoned_datetime(zone))
 }
 
 /// The zone of times that are only shown. They have their offset, so UTC serves if the cluster does not answer.
@@ -116,7 +122,7 @@ fn parse_clock(text: &str) -> Option<Time> {
 
 /// `2026-12-20 18:00:00+01:00`, which [`parse`] reads.
 pub fn show(time: Timestamp, zone: &TimeZone) -> String {
-    time.to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M:%S%:z").to_string()
+    time.to_zoned_datetime(zone.clone()).strftime("%Y-%m-%d %H:%M:%S%:z").to_string()
 }
 
 /// Like [`show`], for a time of the API.
@@ -126,7 +132,7 @@ pub fn show_message(time: prost_types::Timestamp, zone: &TimeZone) -> String {
 
 /// With milliseconds, for events that follow each other closely.
 pub fn show_precisely(time: prost_types::Timestamp, zone: &TimeZone) -> String {
-    from_message(time).to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M:%S%.3f%:z").to_string()
+    from_message(time).to_zoned_datetime(zone.clone()).strftime("%Y-%m-%d %H:%M:%S%.3f%:z").to_string()
 }
 
 #[cfg(test)]

@@ -1,6 +1,6 @@
 //! Puts tours together from the `plannedTours` of trucks and the `plannedEmptyings` of bins.
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Device, Twin};
 use kvarter_conventions::short;
@@ -27,9 +27,9 @@ pub struct MissingBins {
 
 pub struct Tour {
     pub truck: Device,
-    pub begin: Zoned,
-    pub end: Zoned,
-    pub planned: Zoned,
+    pub begin: ZonedDateTime,
+    pub end: ZonedDateTime,
+    pub planned: ZonedDateTime,
     pub bins: usize,
     pub length_km: f64,
     /// `advice`, `forecast` or `binding`.
@@ -39,7 +39,7 @@ pub struct Tour {
 }
 
 pub struct Stop {
-    pub time: Zoned,
+    pub time: ZonedDateTime,
     /// The bin, or the truck for an unloading at its depot.
     pub device: Device,
     pub is_unloading: bool,
@@ -54,9 +54,9 @@ pub fn read_tours(trucks: &[Twin], planned_tours: &Attribute, zone: &TimeZone) -
     let tour = |truck: &Twin, row: PlannedTours| {
         Some(Tour {
             truck: truck.device.clone()?,
-            begin: row.begin?.to_zoned(zone.clone()),
-            end: row.end?.to_zoned(zone.clone()),
-            planned: row.planned?.to_zoned(zone.clone()),
+            begin: row.begin?.to_zoned_datetime(zone.clone()),
+            end: row.end?.to_zoned_datetime(zone.clone()),
+            planned: row.planned?.to_zoned_datetime(zone.clone()),
             bins: row.bins.try_into().ok()?,
             length_km: row.length,
             status: row.status,
@@ -81,14 +81,14 @@ pub fn add_stops<'a>(
     for bin in bins {
         for row in rows_of::<PlannedEmptyings>(bin, planned_emptyings) {
             let (Some(at), Some(device)) = (row.time, bin.device.clone()) else { continue };
-            let at = at.to_zoned(zone.clone());
+            let at = at.to_zoned_datetime(zone.clone());
             let Some(tour) = tours.iter_mut().find(|tour| tour.has(&row, &at)) else { continue };
             let record = Record::of(bin);
             let waste_kind = record.variant(STORED_WASTE_KIND).to_owned();
             let has_level = record.has(FILLING_LEVEL) || record.has(FORECAST_AT);
             let level_percent = (has_level && !record.is_doubted(FILLING_LEVEL)).then_some(row.level as f64);
             tour.stops.push(Stop { time: at, device, is_unloading: false, level_percent, waste_kind });
-            if let Some(time) = row.unloading.map(|time| time.to_zoned(zone.clone())) {
+            if let Some(time) = row.unloading.map(|time| time.to_zoned_datetime(zone.clone())) {
                 let device = tour.truck.clone();
                 tour.stops.push(Stop {
                     time,
@@ -117,7 +117,7 @@ impl Stop {
 }
 
 impl Tour {
-    fn has(&self, emptying: &PlannedEmptyings, at: &Zoned) -> bool {
+    fn has(&self, emptying: &PlannedEmptyings, at: &ZonedDateTime) -> bool {
         (&self.begin..=&self.end).contains(&at)
             && emptying.planned == Some(self.planned.timestamp())
             && emptying.vehicle == short(&self.truck.name)

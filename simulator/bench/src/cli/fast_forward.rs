@@ -63,5 +63,5 @@ fn parse_date(text: &str) -> Result<Date, &'static str> {
 }
 
 fn last_new_year() -> Date {
-    date(wall_clock().to_zoned(TimeZone::UTC).year() - 1, 1, 1)
+    date(wall_clock().to_zoned_datetime(TimeZone::UTC).year() - 1, 1, 1)
 }

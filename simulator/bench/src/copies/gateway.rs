@@ -231,7 +231,12 @@ impl ReportSender<'_> {
     async fn send(&self, CopyReport { copy, due, observed, values }: CopyReport) -> anyhow::Result<()> {
         let readings = values.len() as u64;
         let place = self.sent.reserve().await?;
-        let commit = self.copies.connection.gateway.report(&self.names[copy], observed.into(), values).await?;
+        let commit = self
+            .copies
+            .connection
+            .gateway
+            .report(&self.names[copy], kvarter_kit::time::system_time(observed), values)
+            .await?;
         self.course.recorder().sent += readings;
         let entry = self.course.backlog.enter(due);
         place.send(SentReport { copy, due, observed, commit, _unanswered: self.unanswered.token(), _entry: entry });

@@ -6,11 +6,12 @@
 use std::collections::BTreeMap;
 use std::pin::pin;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use kvarter_api::{
     Admission, Client, CommandLedger, DeviceName, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream, v1,
 };
+use kvarter_kit::time::system_time;
 use kvarter_simulator::{EnrollError, Latencies, LatencySummary, open_attached, register, wall_clock};
 use serde::Serialize;
 use tokio::time::{Instant, sleep_until};
@@ -201,7 +202,7 @@ fn obey(
     delivery: v1::CommandDelivery,
 ) -> Option<(v1::CommandAcknowledgement, bool)> {
     let valve = valves.get(usize::try_from(delivery.alias).ok()?)?;
-    match ledger.admit(valve, &delivery, SystemTime::from(wall_clock())) {
+    match ledger.admit(valve, &delivery, system_time(wall_clock())) {
         Admission::Execute => {
             let outcome = v1::CommandOutcome::Succeeded;
             Some((ledger.complete(valve, delivery.alias, delivery.id, outcome, String::new()), true))

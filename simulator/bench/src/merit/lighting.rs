@@ -183,7 +183,7 @@ fn saved_percent(without: &LightMetrics, with: &LightMetrics) -> f64 {
 /// The most recent longest night and shortest night that have ended.
 fn solstices(now: Timestamp) -> Vec<Date> {
     // One day less, so that the night is also over in Denmark.
-    let today = (now - SignedDuration::from_hours(24)).to_zoned(jiff::tz::TimeZone::UTC).date();
+    let today = (now - SignedDuration::from_hours(24)).to_zoned_datetime(jiff::tz::TimeZone::UTC).date();
     let last = |month, day| {
         let this_year = date(today.year(), month, day);
         if this_year < today { this_year } else { date(today.year() - 1, month, day) }

@@ -1,11 +1,12 @@
 //! The devices of the measurement, with a gateway for each district. A device reports each new value that it gets.
 use std::collections::BTreeMap;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, Device, Kind, ValueType};
 use kvarter_api::{Client, Deliveries, Delivery, DeviceName, Gateway};
+use kvarter_kit::time::system_time;
 use kvarter_local::LocalCluster;
 use kvarter_simulator::{Latencies, LatencySummary, register, wall_clock};
 use tokio::sync::mpsc;
@@ -94,7 +95,7 @@ async fn serve(gateway: Gateway, mut deliveries: Deliveries, arrivals: mpsc::Sen
             if levels.insert(device.clone(), level) != Some(level) {
                 ensure!(arrivals.send(Arrival { level, time }).await.is_ok(), "the measurement has ended");
                 let values = vec![(LEVEL.to_owned(), setting.value)];
-                drop(gateway.report(&device, SystemTime::from(time), values).await?);
+                drop(gateway.report(&device, system_time(time), values).await?);
             }
         }
     }

@@ -2,7 +2,7 @@
 //! sends commands.
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex, MutexGuard};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use kvarter_api::v1::command_service_server::{CommandService, CommandServiceServer};
 use kvarter_api::v1::connect_request::Message as Request;
@@ -12,6 +12,7 @@ use kvarter_api::v1::kind_service_server::{KindService, KindServiceServer};
 use kvarter_api::v1::twin_service_server::{TwinService, TwinServiceServer};
 use kvarter_api::v1::{self, ReadingOutcome};
 use kvarter_api::{Client, ClientConfig, TlsIdentity};
+use kvarter_kit::time::system_time;
 use kvarter_simulator::{Signal, wall_clock};
 use kvarter_testing::{Identity, StubNodes, not_served};
 use tokio::sync::{mpsc, watch};
@@ -133,7 +134,7 @@ impl CommandService for StubCity {
             state.commands.push(id.clone());
             state.attached.get(&device).cloned().ok_or_else(|| Status::not_found("nobody attached the device"))?
         };
-        let deadline = Some((SystemTime::from(wall_clock()) + Duration::from_hours(24)).into());
+        let deadline = Some((system_time(wall_clock()) + Duration::from_hours(24)).into());
         let delivery = v1::CommandDelivery {
             alias,
             id,

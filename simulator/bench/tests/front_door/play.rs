@@ -1,9 +1,10 @@
 //! A world is played once, whatever happens to its connections, and its lamps execute each command once.
 use std::fmt::Write;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1;
+use kvarter_kit::time::system_time;
 use kvarter_simulator::{
     CityOptions, LEVEL_ARGUMENT, PlayOptions, PlayStatus, Player, SET_LEVEL, Signal, SimulatedKind, Speed, World,
     wall_clock,
@@ -67,7 +68,7 @@ fn town() -> (World, String, v1::CommandDelivery) {
         id: "dim".to_owned(),
         action: SET_LEVEL.to_owned(),
         arguments: vec![v1::Argument { name: LEVEL_ARGUMENT.to_owned(), value: Some(v1::Value::from(40.0)) }],
-        deadline: Some((SystemTime::from(wall_clock()) + Duration::from_hours(24)).into()),
+        deadline: Some((system_time(wall_clock()) + Duration::from_hours(24)).into()),
         epoch: 1,
         ..Default::default()
     };

@@ -201,7 +201,7 @@ impl Player {
             districts.entry(parent.to_owned()).or_default().push(v1::ImportedReading {
                 device: device.to_owned(),
                 attribute: signal.attribute().to_owned(),
-                observe_time: Some(SystemTime::from(observed).into()),
+                observe_time: SystemTime::try_from(observed).ok().map(Into::into),
                 value: Some(value.encode(signal)),
                 ..v1::ImportedReading::default()
             });

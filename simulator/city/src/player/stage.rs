@@ -272,7 +272,8 @@ impl Stage {
     fn obey_command(&mut self, gateway: usize, delivery: v1::CommandDelivery) {
         let Some(device) = self.device_name(gateway, delivery.alias) else { return };
         self.ordered_at = Instant::now();
-        match self.gateways[gateway].commands.admit(&device, &delivery, SystemTime::from(wall_clock())) {
+        let now = SystemTime::try_from(wall_clock()).expect("the system's clock shows a system time");
+        match self.gateways[gateway].commands.admit(&device, &delivery, now) {
             Admission::Execute => self.carry_out(gateway, delivery),
             Admission::Answer(acknowledgement) => self.gateways[gateway].outbox.acknowledge(acknowledgement),
             Admission::Executing => {}

@@ -110,7 +110,7 @@ pub fn read<Row: DeserializeOwned>(dir: &Path, name: &str) -> Result<Vec<Row>, R
 /// A time in RFC 3339, or a date and time without zone, which is assumed to be UTC.
 pub fn utc<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Timestamp, D::Error> {
     let text = Cow::<str>::deserialize(deserializer)?;
-    let zoneless = || text.parse::<DateTime>()?.to_zoned(TimeZone::UTC);
+    let zoneless = || text.parse::<DateTime>()?.to_zoned_datetime(TimeZone::UTC);
     match text.parse() {
         Ok(moment) => Ok(moment),
         Err(_) => zoneless().map(|zoned| zoned.timestamp()).map_err(D::Error::custom),

@@ -91,7 +91,7 @@ impl Plants {
     pub(super) async fn report_standstill(&self, pump: &DeviceName) -> anyhow::Result<()> {
         let gateway = self.gateway.as_ref().context("the gateway is down")?;
         let values = vec![(SPEED.to_owned(), LOCAL_SPEED.into())];
-        gateway.report(pump, wall_clock().into(), values).await?.await?;
+        gateway.report(pump, kvarter_kit::time::system_time(wall_clock()), values).await?.await?;
         Ok(())
     }
 
@@ -140,7 +140,7 @@ impl Pumps {
         self.orders.lock().entry(pump.clone()).or_default().push(PlantOrder { time: self.begin.elapsed(), value });
         let values = vec![(SPEED.to_owned(), value.unwrap_or(LOCAL_SPEED).into())];
         // Its commit waits for the cluster, which the next order must not.
-        let _commit = gateway.report(pump, wall_clock().into(), values).await?;
+        let _commit = gateway.report(pump, kvarter_kit::time::system_time(wall_clock()), values).await?;
         Ok(())
     }
 }

@@ -4,7 +4,7 @@ use std::fmt;
 
 use anyhow::ensure;
 use jiff::civil::Date;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use kvarter_kit::time;
 use kvarter_languages::Language;
 
@@ -14,30 +14,30 @@ const MONTHS_MAX: usize = 120;
 pub struct Period {
     pub first: Date,
     pub(super) last: Date,
-    pub(super) now: Zoned,
+    pub(super) now: ZonedDateTime,
     /// The begin of each day that has begun, and the end of the last one.
     borders: Vec<Timestamp>,
 }
 
 impl Period {
     /// Without `first`, the month before that of `now`.
-    pub fn month(first: Option<Date>, now: Zoned) -> anyhow::Result<Self> {
+    pub fn month(first: Option<Date>, now: ZonedDateTime) -> anyhow::Result<Self> {
         let last_month = now.date().first_of_month().yesterday()?.first_of_month();
         let first = first.unwrap_or(last_month);
         Self::new(first, first.last_of_month(), now)
     }
 
     /// `first` is its 1 January.
-    pub fn year(first: Date, now: Zoned) -> anyhow::Result<Self> {
+    pub fn year(first: Date, now: ZonedDateTime) -> anyhow::Result<Self> {
         Self::new(first, first.last_of_year(), now)
     }
 
-    fn new(first: Date, last: Date, now: Zoned) -> anyhow::Result<Self> {
+    fn new(first: Date, last: Date, now: ZonedDateTime) -> anyhow::Result<Self> {
         let mut period = Self { first, last, now, borders: Vec::new() };
         ensure!(first <= period.now.date(), "{period} has not begun yet");
         let end = last.min(period.now.date()).tomorrow()?;
         for day in first.series(jiff::Span::new().days(1)).take_while(|day| *day <= end) {
-            period.borders.push(day.to_zoned(period.now.time_zone().clone())?.timestamp());
+            period.borders.push(day.to_zoned_datetime(period.now.time_zone().clone())?.timestamp());
         }
         ensure!(period.borders[0] >= time::READING_MIN, "{period} is before all history");
         Ok(period)

@@ -10,12 +10,12 @@ const NOW: &str = "2027-01-01T00:30:00+01:00[Europe/Copenhagen]";
 
 pub(super) fn month(text: Option<&str>) -> anyhow::Result<Period> {
     let first = text.map(|text| format!("{text}-01").parse::<Date>()).transpose()?;
-    Period::month(first, NOW.parse::<jiff::Zoned>()?)
+    Period::month(first, NOW.parse::<jiff::ZonedDateTime>()?)
 }
 
 #[cfg(test)]
 pub(super) fn year(year: i16) -> anyhow::Result<Period> {
-    Period::year(Date::new(year, 1, 1)?, NOW.parse::<jiff::Zoned>()?)
+    Period::year(Date::new(year, 1, 1)?, NOW.parse::<jiff::ZonedDateTime>()?)
 }
 
 pub(super) fn service(name: &str, unit: &str) -> Service {

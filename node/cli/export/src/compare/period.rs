@@ -139,7 +139,7 @@ impl DayRange {
 
     /// A request for these days, without devices.
     pub(super) fn request(self, zone: &TimeZone) -> Result<ReadHistoryRequest, jiff::Error> {
-        let begin_of = |day: Date| day.to_zoned(zone.clone()).map(|begin| time::to_message(begin.timestamp()));
+        let begin_of = |day: Date| day.to_zoned_datetime(zone.clone()).map(|begin| time::to_message(begin.timestamp()));
         Ok(ReadHistoryRequest {
             begin_time: Some(begin_of(self.first)?),
             end_time: Some(begin_of(self.end)?),

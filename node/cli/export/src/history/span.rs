@@ -2,7 +2,7 @@
 
 use anyhow::{anyhow, ensure};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use kvarter_api::v1::{HistoryPeriod, ReadHistoryRequest};
 use kvarter_kit::parse_relative_time;
 use kvarter_kit::time;
@@ -35,7 +35,7 @@ impl Period {
     /// `zone` counts unless the period names another one.
     pub fn span(&self, zone: TimeZone) -> anyhow::Result<Span> {
         let zone = self.time_zone.clone().unwrap_or(zone);
-        Span::read(&self.since, self.until.as_deref(), time::now().to_zoned(zone))
+        Span::read(&self.since, self.until.as_deref(), time::now().to_zoned_datetime(zone))
     }
 }
 
@@ -43,12 +43,12 @@ pub struct Span {
     pub from: Timestamp,
     /// Not included. `None`: up to the present.
     pub until: Option<Timestamp>,
-    pub(super) now: Zoned,
+    pub(super) now: ZonedDateTime,
 }
 
 impl Span {
     /// Days and times without an offset are in the time zone of `now`.
-    fn read(from: &str, until: Option<&str>, now: Zoned) -> anyhow::Result<Self> {
+    fn read(from: &str, until: Option<&str>, now: ZonedDateTime) -> anyhow::Result<Self> {
         let from = read_time(from, &now)?;
         let until = until.map(|until| read_time(until, &now)).transpose()?;
         let end = until.unwrap_or(now.timestamp());
@@ -79,7 +79,7 @@ impl Span {
     }
 }
 
-pub fn read_time(text: &str, now: &Zoned) -> anyhow::Result<Timestamp> {
+pub fn read_time(text: &str, now: &ZonedDateTime) -> anyhow::Result<Timestamp> {
     Ok(match (text, parse_relative_time(text)) {
         ("today", _) => now.start_of_day()?.timestamp(),
         ("yesterday", _) => now.yesterday()?.start_of_day()?.timestamp(),

@@ -62,7 +62,7 @@ fn inventory_of_ida(holdings: &Holdings) -> Inventory {
     let now: Timestamp = "2027-01-10T12:00:00Z".parse().unwrap();
     let mut inventory = Inventory::new(&ida, holdings);
     access::list(&ida, holdings, now, &TimeZone::UTC, &mut inventory);
-    work::list(&ida, holdings, "Bo O'Hara", &now.to_zoned(TimeZone::UTC), &mut inventory);
+    work::list(&ida, holdings, "Bo O'Hara", &now.to_zoned_datetime(TimeZone::UTC), &mut inventory);
     inventory
 }
 

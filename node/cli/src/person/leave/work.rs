@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{DesiredValue, OrderState, Rota, RotaSwap, Twin};
@@ -23,7 +23,7 @@ pub(super) fn list(
     colleague: &Colleague,
     holdings: &Holdings,
     successor: &str,
-    now: &Zoned,
+    now: &ZonedDateTime,
     inventory: &mut Inventory,
 ) {
     holds(holdings, now.time_zone(), inventory);

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use anyhow::{Context as _, ensure};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use kvarter_api::{Client, DeviceName};
 use kvarter_import::readings::{DeliveredFile, DeliveryOrigin, Devices, FileDeliveryReport, ReadingsOptions};
 use kvarter_kit::{through_outages, time};
@@ -100,7 +100,7 @@ pub(super) fn read(
     copy: &LocalCopy,
     options: &ReadingsOptions,
     devices: &Devices,
-    now: &Zoned,
+    now: &ZonedDateTime,
 ) -> anyhow::Result<DeliveredFile> {
     let read_copy = |copy: &LocalCopy| DeliveredFile::read(&copy.path(), options, devices, now);
     let finished_lines = copy.finished_lines().context("the temporary directory cannot take a copy")?;

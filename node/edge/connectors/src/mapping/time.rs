@@ -43,7 +43,7 @@ impl TimeReader {
             DateTimeParser::new().parse_time_zone(zone).ok().with_context(advice).map_err(at_key("time_zone"))
         };
         if let Some(format) = &format {
-            let example = strtime::format(format, &Timestamp::UNIX_EPOCH.to_zoned(TimeZone::UTC));
+            let example = strtime::format(format, &Timestamp::UNIX_EPOCH.to_zoned_datetime(TimeZone::UTC));
             let read = example.and_then(|example| strtime::parse(format, example));
             let is_complete = read.is_ok_and(|read| read.to_datetime().is_ok() || read.to_timestamp().is_ok());
             let cause = format!("time_format: `{format}` is no form of a time, such as '%d-%m-%Y %H:%M:%S'");

@@ -3,12 +3,13 @@
 //! The twins' built-in connectivity cannot show this, because it reflects the connector's stream to the cluster.
 
 use std::convert::Infallible;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use futures::future::try_join_all;
 use jiff::Timestamp;
 use kvarter_api::v1::Value;
 use kvarter_api::{DeviceName, ReportError};
+use kvarter_kit::time::system_time;
 use kvarter_records::kinds::ev_charger;
 use tokio::time::{Instant, sleep};
 
@@ -57,7 +58,7 @@ pub(super) async fn report_offline(central: &Central, directory: &Directory<'_>)
         // A person may have given this connector a station that still connects to another one.
         let since = std::mem::replace(&mut swept_at, Instant::now());
         central.stations.add_outlets(directory.members_since(since));
-        let now = SystemTime::from(central.intake.now());
+        let now = system_time(central.intake.now());
         let gone = central.stations.take_gone(started.elapsed() >= RETURN_TIMEOUT);
         let mut twins: Vec<DeviceName> = gone.iter().flat_map(|station| station.twins().into_values()).collect();
         if central.is_shared {

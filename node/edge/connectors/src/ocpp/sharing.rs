@@ -11,6 +11,7 @@ use jiff::Timestamp;
 use kvarter_api::v1::Twin;
 use kvarter_api::{ApiError, DeviceName};
 use kvarter_kit::through_outages;
+use kvarter_kit::time::system_time;
 use tokio::sync::{mpsc, oneshot};
 
 use super::link::StationLink;
@@ -85,7 +86,7 @@ impl StationLink {
 fn is_unchanged_since(twin: &Twin, time: Timestamp) -> bool {
     twin.connectivity.is_some_and(|connectivity| {
         let changed = connectivity.change_time.and_then(|changed| SystemTime::try_from(changed).ok());
-        changed.is_none_or(|changed| changed <= SystemTime::from(time))
+        changed.is_none_or(|changed| changed <= system_time(time))
     })
 }
 
@@ -93,7 +94,7 @@ fn is_unchanged_since(twin: &Twin, time: Timestamp) -> bool {
 pub(super) fn has_returned_since(twin: &Twin, time: Timestamp) -> bool {
     let Some(reported) = twin.reported.iter().find(|reported| reported.attribute == OFFLINE) else { return false };
     let observed = reported.observe_time.and_then(|observed| SystemTime::try_from(observed).ok());
-    reported.value == Some(false.into()) && observed.is_some_and(|observed| observed > SystemTime::from(time))
+    reported.value == Some(false.into()) && observed.is_some_and(|observed| observed > system_time(time))
 }
 
 #[cfg(test)]
@@ -108,7 +109,7 @@ mod tests {
 
     #[test]
     fn only_a_connection_that_was_active_after_the_last_attachment_claims_the_twin() {
-        let change_time = Some(SystemTime::from(at(10)).into());
+        let change_time = Some(system_time(at(10)).into());
         let twin =
             Twin { connectivity: Some(Connectivity { change_time, ..Connectivity::default() }), ..Twin::default() };
         assert_eq!([9, 11].map(|second| is_unchanged_since(&twin, at(second))), [false, true]);
@@ -118,7 +119,7 @@ mod tests {
     #[test]
     fn a_station_is_pinged_once_for_each_attachment_by_another_gateway() {
         let attached =
-            |second| Connectivity { change_time: Some(SystemTime::from(at(second)).into()), ..Connectivity::default() };
+            |second| Connectivity { change_time: Some(system_time(at(second)).into()), ..Connectivity::default() };
         let mut state = station::StationState::default();
         state.claimed.insert(1, attached(10));
         let asked = [10, 20, 20, 30].map(|second| state.note_attachment(1, attached(second)));
@@ -131,7 +132,7 @@ mod tests {
             let reported = ReportedAttribute {
                 attribute: OFFLINE.to_owned(),
                 value: Some(is_offline.into()),
-                observe_time: Some(SystemTime::from(at(10)).into()),
+                observe_time: Some(system_time(at(10)).into()),
                 ..ReportedAttribute::default()
             };
             Twin { reported: vec![reported], ..Twin::default() }

@@ -2,13 +2,14 @@
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::Priority;
 use kvarter_api::v1::{Connectivity, Twin};
 use kvarter_api::{Delivery, DesiredSetting, DeviceCommand, DeviceName};
 use kvarter_kit::random;
+use kvarter_kit::time::system_time;
 use tokio::sync::Notify;
 use tokio::time::Instant;
 use tokio_util::sync::CancellationToken;
@@ -250,7 +251,7 @@ impl StationState {
     }
 
     fn open_commands(&mut self, now: Timestamp) -> &mut VecDeque<(u32, DeviceCommand, OrderTrace)> {
-        let now = SystemTime::from(now);
+        let now = system_time(now);
         self.commands.retain(|(_, command, _)| command.deadline > now);
         &mut self.commands
     }

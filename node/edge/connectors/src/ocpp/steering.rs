@@ -8,12 +8,13 @@ mod limits;
 
 use std::collections::BTreeSet;
 use std::convert::Infallible;
-use std::time::{Duration, SystemTime};
+use std::time::Duration;
 
 use anyhow::Context as _;
 use kvarter_api::DeviceCommand;
 use kvarter_api::v1::Value;
 use kvarter_kit::random;
+use kvarter_kit::time::system_time;
 use kvarter_trace::{Span, SpanKind};
 use serde_json::Value as Json;
 use tokio::sync::mpsc;
@@ -216,7 +217,7 @@ impl<'a> Steering<'a> {
         let refused = |reason: &str| SteeringError::Refused(reason.to_owned());
         let twin = timeout(COMMAND_READ_TIMEOUT, self.link.twin(outlet)).await;
         let twin = twin.map_err(|_elapsed| refused("its connector cannot reach the cluster"))??;
-        if command.deadline <= SystemTime::from(self.link.central.intake.now()) {
+        if command.deadline <= system_time(self.link.central.intake.now()) {
             return Err(refused("its deadline has passed"));
         }
         let call = match command.action.as_str() {

@@ -341,9 +341,9 @@ impl<'a, P: Protocol> Stations<'a, P> {
                 self.uplink
                     .complete(command, Err(format!("{} carries only commands that set an attribute", P::TERMS.title)));
             }
-            Some(member) => {
-                member.change(|served| served.accept_command(command, trace, values, self.uplink.intake.now().into()))
-            }
+            Some(member) => member.change(|served| {
+                served.accept_command(command, trace, values, kvarter_kit::time::system_time(self.uplink.intake.now()))
+            }),
         }
     }
 }

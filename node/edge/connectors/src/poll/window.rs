@@ -124,7 +124,7 @@ impl Windows {
 
     /// Returns `time` as a part of an address. It is empty if the format is not valid.
     fn written(&self, time: Timestamp) -> String {
-        let text = strtime::format(&self.format, &time.to_zoned(self.zone.clone())).unwrap_or_default();
+        let text = strtime::format(&self.format, &time.to_zoned_datetime(self.zone.clone())).unwrap_or_default();
         utf8_percent_encode(&text, ESCAPED).to_string()
     }
 }

@@ -48,7 +48,7 @@ pub(super) fn co2_request(base: &Url, area: &str, days_s: Range<i64>) -> Request
 }
 
 fn request(base: &Url, dataset: &str, sort: &str, area: &str, days_s: Range<i64>) -> Request {
-    let danish_date = |time_s| timestamp(time_s).to_zoned(market_zone()).date().to_string();
+    let danish_date = |time_s| timestamp(time_s).to_zoned_datetime(market_zone()).date().to_string();
     let start = danish_date(days_s.start);
     let end = danish_date(days_s.end);
     let filter = json!({ "PriceArea": [area] }).to_string();

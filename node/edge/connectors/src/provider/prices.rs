@@ -333,8 +333,8 @@ impl fmt::Display for Dataset {
 /// Returns `hour` o'clock in the market's time zone, `days` days after the day of `time_s`. A day can have 23, 24 or 25
 /// hours.
 fn market_time_s(time_s: i64, days: i32, hour: i8) -> i64 {
-    let date = timestamp(time_s).to_zoned(market_zone()).date().saturating_add(days.days());
-    date.at(hour, 0, 0, 0).to_zoned(market_zone()).map_or(time_s, |time| time.timestamp().as_second())
+    let date = timestamp(time_s).to_zoned_datetime(market_zone()).date().saturating_add(days.days());
+    date.at(hour, 0, 0, 0).to_zoned_datetime(market_zone()).map_or(time_s, |time| time.timestamp().as_second())
 }
 
 /// Adds a response to the `known` series and drops old values. A partial response removes no current ones.

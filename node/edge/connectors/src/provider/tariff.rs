@@ -97,7 +97,7 @@ pub(super) fn periods(body: &str, wanted: &[Tariff]) -> Result<Vec<TariffPeriod>
 fn danish_time_s(text: &str) -> Result<i64, Refusal> {
     let time = text.parse::<DateTime>().map_err(|error| format!("{} is not a time: {error}", quoted(text)))?;
     // An open end may be written as the year 9999, which no timestamp reaches.
-    Ok(time.to_zoned(market_zone()).map_or(i64::MAX, |time| time.timestamp().as_second()))
+    Ok(time.to_zoned_datetime(market_zone()).map_or(i64::MAX, |time| time.timestamp().as_second()))
 }
 
 impl Tariff {
@@ -107,7 +107,7 @@ impl Tariff {
             period.tariff == *self && (period.from_s..period.until_s.unwrap_or(i64::MAX)).contains(&time_s)
         };
         let period = periods.iter().filter(holds).max_by_key(|period| period.from_s)?;
-        let hour = timestamp(time_s).to_zoned(market_zone()).hour().unsigned_abs();
+        let hour = timestamp(time_s).to_zoned_datetime(market_zone()).hour().unsigned_abs();
         Some(period.hourly[usize::from(hour)] * KWH_PER_MWH / DKK_PER_EUR)
     }
 }

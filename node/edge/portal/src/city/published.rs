@@ -363,7 +363,7 @@ impl Search {
 }
 
 fn time(seconds: i64) -> SystemTime {
-    Timestamp::from_second(seconds).unwrap_or_default().into()
+    kvarter_kit::time::system_time(Timestamp::from_second(seconds).unwrap_or_default())
 }
 
 #[cfg(test)]

@@ -32,7 +32,7 @@ impl Span {
         }
         let month = Date::strptime("%F", format!("{name}-01")).map(|first| (first, first.days_in_month()));
         let (first, count) = month.or_else(|_| Date::strptime("%F", name).map(|day| (day, 1))).ok()?;
-        let start = first.to_zoned(TimeZone::UTC).ok()?.timestamp();
+        let start = first.to_zoned_datetime(TimeZone::UTC).ok()?.timestamp();
         (first.year() >= 2000 && start <= now).then(|| Self::Days { start: start.as_second(), count: count.into() })
     }
 

@@ -79,7 +79,7 @@ impl Losses {
 
 fn moment(time_s: i64, zone: &TimeZone) -> String {
     let time = Timestamp::from_second(time_s).unwrap_or_default();
-    time.to_zoned(zone.clone()).strftime("%Y-%m-%d %H:%M %Z").to_string()
+    time.to_zoned_datetime(zone.clone()).strftime("%Y-%m-%d %H:%M %Z").to_string()
 }
 
 /// The parts of `open` that lie between the state of a restore and its confirmation.

@@ -1,7 +1,7 @@
 //! Divides the time span of a history request into hours, days or months in a time zone. This module does no I/O.
 
 use jiff::tz::TimeZone;
-use jiff::{Span, Timestamp, Zoned};
+use jiff::{Span, Timestamp, ZonedDateTime};
 use kvarter_api::v1::{HistoryPeriod, ReadHistoryRequest};
 use kvarter_conventions::time::DAY_US;
 use tonic::Status;
@@ -50,7 +50,7 @@ impl Periods {
             name => jiff::fmt::temporal::DateTimeParser::new().parse_time_zone(name),
         };
         let zone = zone.map_err(|_unknown| status::invalid("time_zone", "neither an IANA name nor an offset"))?;
-        let from = Timestamp::from_microsecond(from_us.max(FIRST_US)).map(|from| from.to_zoned(zone));
+        let from = Timestamp::from_microsecond(from_us.max(FIRST_US)).map(|from| from.to_zoned_datetime(zone));
         let borders_us = from.and_then(|from| borders_us(&from, until_us.min(now_us), period));
         let borders_us = borders_us.map_err(|error| status::invalid("begin_time", error.to_string()))?;
         if borders_us.len() > PERIODS_MAX + 1 {
@@ -98,7 +98,7 @@ impl Periods {
 
 /// Returns the boundaries of the periods that overlap the time from `from` to `until_us`. Stops shortly after
 /// [`PERIODS_MAX`] periods.
-fn borders_us(from: &Zoned, until_us: i64, period: HistoryPeriod) -> Result<Vec<i64>, jiff::Error> {
+fn borders_us(from: &ZonedDateTime, until_us: i64, period: HistoryPeriod) -> Result<Vec<i64>, jiff::Error> {
     let (mut border, step) = match period {
         HistoryPeriod::Month => (from.first_of_month()?.start_of_day()?, Span::new().months(1)),
         HistoryPeriod::Day => (from.start_of_day()?, Span::new().days(1)),

@@ -10,7 +10,7 @@ use std::ops::RangeInclusive;
 use std::path::Path;
 
 use anyhow::Context as _;
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use kvarter_api::v1::{ExtendImportRequest, ListImportsRequest, ReadHistoryRequest, TwinHistory};
 use kvarter_api::{Client, DeviceName};
 use kvarter_kit::failure::explained;
@@ -103,7 +103,12 @@ struct Comparer<'a> {
 
 impl DeliveredFile {
     /// Reads the whole file, which blocks. An error is the reason to refuse it. `now` is in the town's time zone.
-    pub fn read(file: &Path, options: &ReadingsOptions, devices: &Devices, now: &Zoned) -> anyhow::Result<Self> {
+    pub fn read(
+        file: &Path,
+        options: &ReadingsOptions,
+        devices: &Devices,
+        now: &ZonedDateTime,
+    ) -> anyhow::Result<Self> {
         let sheet = options.open(file)?;
         let report = Report::new(&sheet, Table::read(&sheet, options, devices, now)?, true);
         let mut description = String::new();

@@ -2,7 +2,7 @@
 
 use jiff::civil::DateTime;
 use jiff::fmt::strtime::{self, BrokenDownTime};
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 
 use super::dates;
 
@@ -53,7 +53,7 @@ pub(super) fn explain_unread(text: &str) -> String {
 }
 
 /// For a text that is read as a `time` after `now`.
-pub(super) fn explain_future(text: &str, time: Timestamp, now: &Zoned) -> String {
+pub(super) fn explain_future(text: &str, time: Timestamp, now: &ZonedDateTime) -> String {
     let advice = match find(text, &MONTH_FIRST_DATES) {
         Some((format, local)) if local <= now.datetime() && local.date() != now.date() => {
             format!("if its month comes before its day, set --time-format '{format}'")

@@ -5,7 +5,7 @@ use std::ops::Range;
 
 use anyhow::{Context as _, bail, ensure};
 use jiff::tz::TimeZone;
-use jiff::{SignedDuration, Span, Timestamp, Zoned};
+use jiff::{SignedDuration, Span, Timestamp, ZonedDateTime};
 use kvarter_conventions::time::{HOUR_US, SECOND_US};
 use kvarter_kit::{counted, time};
 
@@ -98,7 +98,7 @@ pub(super) fn parse_length(text: &str) -> Result<SignedDuration, String> {
 
 /// What holds for the use of all series in a file.
 pub(super) struct Summation<'a> {
-    pub(super) now: &'a Zoned,
+    pub(super) now: &'a ZonedDateTime,
     /// The file has the time 24:00, so times without a length are ends.
     pub(super) has_end_of_day: bool,
     /// From `--interval-length`.
@@ -225,6 +225,6 @@ fn shifted(time_us: i64, length_us: i64, is_earlier: bool, zone: &TimeZone) -> a
         365..=366 => Span::new().years(1),
         days => Span::new().try_days(days)?,
     };
-    let time = Timestamp::from_microsecond(time_us)?.to_zoned(zone.clone());
+    let time = Timestamp::from_microsecond(time_us)?.to_zoned_datetime(zone.clone());
     Ok(time.checked_add(if is_earlier { -span } else { span })?.timestamp().as_microsecond())
 }

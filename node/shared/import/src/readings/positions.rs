@@ -7,7 +7,7 @@ use std::str::FromStr;
 
 use anyhow::{Context as _, bail, ensure};
 use csv::StringRecord;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use kvarter_kit::counted;
 use kvarter_kit::gtfs_realtime::{
     Position, STOP_STATUSES, TRIP_RELATIONSHIPS, TripDescriptor, VehicleDescriptor, VehiclePosition,
@@ -76,7 +76,7 @@ impl RecordedFiles {
     }
 
     /// Removes the files with positions of buses, and reads them. `now` is in the timetable's zone.
-    pub fn take_positions(&mut self, now: &Zoned) -> anyhow::Result<Positions> {
+    pub fn take_positions(&mut self, now: &ZonedDateTime) -> anyhow::Result<Positions> {
         let mut positions = Positions::default();
         for file in std::mem::take(&mut self.0) {
             match PositionColumns::of(&file) {
@@ -90,7 +90,7 @@ impl RecordedFiles {
 }
 
 impl Positions {
-    fn add(&mut self, file: &RecordedFile, columns: &PositionColumns, now: &Zoned) -> anyhow::Result<()> {
+    fn add(&mut self, file: &RecordedFile, columns: &PositionColumns, now: &ZonedDateTime) -> anyhow::Result<()> {
         let RecordedFile { sheet, options, .. } = file;
         ensure!(
             columns.0.contains_key(&Field::Time),

@@ -7,7 +7,7 @@ use std::rc::Rc;
 
 use anyhow::{anyhow, ensure};
 use csv::StringRecord;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use kvarter_api::v1::Value;
 use kvarter_kit::progress::Progress;
 
@@ -86,7 +86,7 @@ impl<'r, 'a> Reader<'r, 'a> {
         sheet: &'r Sheet,
         options: &'a ReadingsOptions,
         devices: &'a Devices,
-        now: &Zoned,
+        now: &ZonedDateTime,
         collection: &'r mut Collection<'a>,
         words: &'r mut QualityWords,
     ) -> anyhow::Result<Self> {

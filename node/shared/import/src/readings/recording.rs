@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use anyhow::ensure;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use kvarter_api::DeviceName;
 use kvarter_conventions::time::DAY_US;
 use kvarter_kit::progress::note;
@@ -30,7 +30,7 @@ pub struct Recording {
 
 impl Recording {
     /// `now` is in the city's time zone.
-    pub fn read(files: RecordedFiles, devices: &Devices, now: &Zoned) -> anyhow::Result<Self> {
+    pub fn read(files: RecordedFiles, devices: &Devices, now: &ZonedDateTime) -> anyhow::Result<Self> {
         let mut recording = Self { series: Vec::new(), description: String::new(), reports: Vec::new() };
         let mut parts: BTreeMap<(DeviceName, String), Vec<Part>> = BTreeMap::new();
         // Messages give times as the files do.

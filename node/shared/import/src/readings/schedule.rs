@@ -5,7 +5,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use csv::StringRecord;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 
 use super::columns::{Columns, Field};
 use super::dates::DateOrder;
@@ -41,7 +41,7 @@ impl<'a> Schedule<'a> {
         columns: &Columns,
         options: &'a ReadingsOptions,
         statements: &mut Statements,
-        now: &Zoned,
+        now: &ZonedDateTime,
     ) -> anyhow::Result<Self> {
         let format = options.time_format.as_deref();
         let mut times = Times::new(format, now.clone());

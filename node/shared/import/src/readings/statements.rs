@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use csv::StringRecord;
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 
 use super::ReadingsOptions;
@@ -18,7 +18,7 @@ use crate::sheet::Sheet;
 
 pub(super) struct Statements {
     /// In the city's zone.
-    now: Zoned,
+    now: ZonedDateTime,
     /// Of times without an offset.
     pub(super) zone: TimeZone,
     /// A text that speaks of a zone, and does not say for certain which one the rows have.
@@ -49,7 +49,7 @@ impl Statements {
         sheet: &Sheet,
         columns: &Columns,
         options: &ReadingsOptions,
-        now: &Zoned,
+        now: &ZonedDateTime,
     ) -> anyhow::Result<Self> {
         let header = sheet.header();
         let titles = titles::paired(sheet.titles()?);
@@ -195,10 +195,10 @@ impl Statements {
 }
 
 /// The lower one of a zone's offsets in January and July.
-fn standard_time(now: &Zoned) -> TimeZone {
+fn standard_time(now: &ZonedDateTime) -> TimeZone {
     let offset = |month| {
         let noon = jiff::civil::date(now.year(), month, 1).at(12, 0, 0, 0);
-        now.time_zone().to_zoned(noon).map_or(now.offset(), |time| time.offset())
+        now.time_zone().to_zoned_datetime(noon).map_or(now.offset(), |time| time.offset())
     };
     offset(1).min(offset(7)).to_time_zone()
 }

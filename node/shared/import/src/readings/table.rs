@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::{anyhow, bail, ensure};
-use jiff::Zoned;
+use jiff::ZonedDateTime;
 use jiff::tz::TimeZone;
 use kvarter_conventions::short;
 use kvarter_kit::counted;
@@ -52,7 +52,7 @@ impl Table {
         sheet: &Sheet,
         options: &ReadingsOptions,
         devices: &Devices,
-        now: &Zoned,
+        now: &ZonedDateTime,
     ) -> anyhow::Result<Self> {
         check_attributes(options, devices)?;
         let division = sections::divide(sheet, options)?;

@@ -8,7 +8,7 @@ use csv::StringRecord;
 use jiff::civil::{DateTime, Time};
 use jiff::fmt::strtime;
 use jiff::tz::{AmbiguousOffset, Offset, TimeZone};
-use jiff::{SignedDuration, Timestamp, Zoned};
+use jiff::{SignedDuration, Timestamp, ZonedDateTime};
 use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::time::{DAY_US, SECOND_US};
 use kvarter_kit::time;
@@ -71,7 +71,7 @@ enum Written {
 pub(crate) struct Times<'a> {
     format: Option<&'a str>,
     /// In the zone of times without an offset.
-    pub(super) now: Zoned,
+    pub(super) now: ZonedDateTime,
     /// The zone is from `--time-zone`.
     pub(super) is_zone_given: bool,
     /// A text of the file that speaks of a zone, and leaves open whether it is that of `now`.
@@ -85,7 +85,7 @@ pub(crate) struct Times<'a> {
 }
 
 impl<'a> Times<'a> {
-    pub(crate) fn new(format: Option<&'a str>, now: Zoned) -> Self {
+    pub(crate) fn new(format: Option<&'a str>, now: ZonedDateTime) -> Self {
         Self {
             format,
             now,
@@ -290,7 +290,8 @@ impl<'a> Times<'a> {
         };
         let parts = strtime::parse(format, text);
         let written = parts.and_then(|parts| {
-            let exact = parts.to_timestamp().or_else(|_no_offset| parts.to_zoned().map(|zoned| zoned.timestamp()));
+            let exact =
+                parts.to_timestamp().or_else(|_no_offset| parts.to_zoned_datetime().map(|zoned| zoned.timestamp()));
             exact.map(Written::Exact).or_else(|_no_offset| parts.to_datetime().map(Written::Local))
         });
         written.map_err(|error| format!("`{text}` does not fit --time-format: {error}"))

@@ -135,7 +135,7 @@ impl Feed {
         add_frequencies(&mut files, &mut trips)?;
         let times = stop_times(&mut files, &mut trips, &stops, &mut head_signs)?;
         let mut feed = Self {
-            today: now.to_zoned(agencies.time_zone.clone()).date(),
+            today: now.to_zoned_datetime(agencies.time_zone.clone()).date(),
             time_zone: agencies.time_zone.iana_name().expect("it was found by its name").to_owned(),
             period: None,
             stops: stops.rows,

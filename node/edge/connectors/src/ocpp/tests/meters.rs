@@ -3,6 +3,7 @@
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{ReportedAttribute, Sensor, Twin, Value};
+use kvarter_kit::time::system_time;
 use serde_json::{Value as Json, json};
 
 use super::now;
@@ -93,7 +94,7 @@ impl Site {
     }
 
     fn exchange(&mut self, minute: i64) {
-        let exchange_time = Some(std::time::SystemTime::from(at(minute)).into());
+        let exchange_time = Some(system_time(at(minute)).into());
         self.sensor = Some(Sensor { exchange_time, ..Sensor::default() }.into());
         self.outlet.is_restored = true;
         self.outlet.restore(&self.twin(), false);
@@ -109,7 +110,7 @@ impl Site {
                 Json::String(text) => text.into(),
                 list => list.to_string().into(),
             };
-            let observe_time = Some(std::time::SystemTime::from(time).into());
+            let observe_time = Some(system_time(time).into());
             let attribute = name.clone();
             twin.reported.push(ReportedAttribute { attribute, value: Some(value), observe_time, ..Default::default() });
         }

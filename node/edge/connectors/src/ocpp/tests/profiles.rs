@@ -2,6 +2,7 @@
 
 use jiff::SignedDuration;
 use kvarter_api::v1::{DesiredValue, Device, Priority, Twin};
+use kvarter_kit::time::system_time;
 use serde_json::{Value as Json, json};
 
 use super::meters::at;
@@ -17,7 +18,7 @@ fn allowance(values: &[(Priority, f64, Option<i64>)]) -> Allowance {
         attribute: LIMIT.to_owned(),
         value: Some((*limit_w).into()),
         priority: (*priority).into(),
-        until_time: minute.map(|minute| std::time::SystemTime::from(at(minute)).into()),
+        until_time: minute.map(|minute| system_time(at(minute)).into()),
         ..DesiredValue::default()
     });
     let twin = Twin { desired: values.next().into_iter().collect(), outranked: values.collect(), ..Twin::default() };

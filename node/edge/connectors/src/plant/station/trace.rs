@@ -1,8 +1,7 @@
 //! Trace spans for a device's commands and desired values. Each trace covers a poll, the writes that follow it, and the
 //! polls that show their effect.
 
-use std::time::SystemTime;
-
+use kvarter_kit::time::system_time;
 use kvarter_trace::{Span, SpanKind};
 use tokio::time::Instant;
 
@@ -42,7 +41,7 @@ impl<P: Protocol> Served<P> {
     /// is needed for them any more.
     pub(super) fn end_traces(&mut self, now: Instant, uplink: &Uplink<'_>) {
         for (command, trace) in &mut self.commands {
-            if trace.is_sampled() && command.deadline <= SystemTime::from(uplink.intake.now()) {
+            if trace.is_sampled() && command.deadline <= system_time(uplink.intake.now()) {
                 trace.fail("not_sent");
             }
         }

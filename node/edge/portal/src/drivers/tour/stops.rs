@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use jiff::{Timestamp, Zoned};
+use jiff::{Timestamp, ZonedDateTime};
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, Twin, Value, value};
 use kvarter_conventions::short;
@@ -73,7 +73,7 @@ pub(super) async fn read(visit: &Visit, name: &DeviceName) -> Result<Plan, Probl
 }
 
 /// The first tour with stops that has yet to begin, apart from today's sheet. Advice is no tour for a driver.
-fn next_tour<'t>(tours: &'t mut [plan::Tour], now: &Zoned) -> Option<&'t mut plan::Tour> {
+fn next_tour<'t>(tours: &'t mut [plan::Tour], now: &ZonedDateTime) -> Option<&'t mut plan::Tour> {
     let is_next = |tour: &plan::Tour| match tour.status.as_str() {
         "binding" => tour.begin.date() > now.date(),
         "forecast" => tour.begin > *now,
@@ -88,7 +88,7 @@ async fn add_sheet(visit: &Visit, truck: &Twin, round: &mut Round) -> Result<boo
     let attribute = |key| kinds.stored(key).ok_or(Problem::Unavailable);
     let mut tours =
         plan::read_tours(std::slice::from_ref(truck), attribute(fleet_vehicle::PLANNED_TOURS.key)?, &visit.zone);
-    if let Some(tour) = next_tour(&mut tours, &visit.now.to_zoned(visit.zone.clone())) {
+    if let Some(tour) = next_tour(&mut tours, &visit.now.to_zoned_datetime(visit.zone.clone())) {
         let tasks = planned_tasks(visit, tour).await?.unwrap_or_default();
         let is_binding = tour.status == "binding";
         let begin = tour.begin.timestamp();
@@ -203,7 +203,7 @@ fn title_of(bin: &Device) -> String {
 mod tests {
     use super::*;
 
-    fn at(day: u8, hour: u8) -> Zoned {
+    fn at(day: u8, hour: u8) -> ZonedDateTime {
         format!("2027-01-{day:02}T{hour:02}:00[UTC]").parse().unwrap()
     }
 

@@ -14,7 +14,7 @@ fn open(files: &[(&str, &str)], options: &ReadingsOptions) -> RecordedFiles {
     RecordedFiles::open(&arguments, options).unwrap()
 }
 
-fn now() -> jiff::Zoned {
+fn now() -> jiff::ZonedDateTime {
     "2026-12-23T12:00Z[UTC]".parse().unwrap()
 }
 

@@ -54,15 +54,15 @@ impl Layout {
     /// Two days from `first` on, with `|` between the cells. Each hour uses 1.25 kWh.
     fn rows(self, first: Date, variant: &Variant) -> Vec<String> {
         let zone = time::parse_zone("Europe/Copenhagen").unwrap();
-        let midnight = |days: i32| (first + days.days()).to_zoned(zone.clone()).unwrap();
+        let midnight = |days: i32| (first + days.days()).to_zoned_datetime(zone.clone()).unwrap();
         let hours = |days: i32| {
             let all = std::iter::successors(Some(midnight(days)), |hour| Some(hour + 1.hour()));
             Vec::from_iter(all.take_while(|hour| *hour < midnight(days + 1)))
         };
         let all = [hours(0), hours(1)].concat().into_iter();
-        let date = |time: &jiff::Zoned| time.strftime(variant.date_form).to_string();
-        let start = |time: &jiff::Zoned| format!("{} {}", date(time), time.strftime("%H:%M"));
-        let end = |time: &jiff::Zoned| start(&(time + 1.hour()));
+        let date = |time: &jiff::ZonedDateTime| time.strftime(variant.date_form).to_string();
+        let start = |time: &jiff::ZonedDateTime| format!("{} {}", date(time), time.strftime("%H:%M"));
+        let end = |time: &jiff::ZonedDateTime| start(&(time + 1.hour()));
         let used = if variant.has_decimal_comma { "1,25" } else { "1.25" };
         let (head, rows): (String, Vec<String>) = match self {
             Self::HeaderForEachMeter => {
