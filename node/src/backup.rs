@@ -227,7 +227,6 @@ impl BackupOptions {
 }
 
 async fn note_failure(client: &Client) {
-    // A node of an earlier release would take any time for that of a backup.
     let outcome = NoteBackupRequest { failed: true, ..NoteBackupRequest::default() };
     // The caller reports the failure, which is often that the cluster does not answer.
     drop(client.note_backup_outcome(outcome).await);

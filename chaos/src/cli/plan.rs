@@ -5,7 +5,7 @@ use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
 use kvarter_api::{Client, Profile};
-use kvarter_bench::{InventoryFile, ModelSource, OptionNotation, TownModel, require_isolation, require_no_drill};
+use kvarter_bench::{InventoryFile, ModelSource, OptionNotation, TownModel, require_no_drill};
 
 use crate::drill::Workload;
 use crate::report::clock;
@@ -58,7 +58,6 @@ impl<'a> Plan<'a> {
         may_lose_majority: bool,
     ) -> anyhow::Result<Self> {
         let status = target.client.cluster_status().await?;
-        require_isolation(&status)?;
         require_no_drill(&target.client).await?;
         if let Some(node) = status.nodes.iter().find(|it| !it.reachable || it.stalled) {
             bail!("a drill needs a healthy cluster, and {} is down: see `kvarter cluster status`", node.api_address);

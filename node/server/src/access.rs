@@ -15,10 +15,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use bytes::Bytes;
-use kvarter_access::{Binding, ChangeError, Identity, Policy, Role};
-use kvarter_actors::version::{ACCESS_VERSION, FILE_DELIVERIES_VERSION, PARTS_VERSION, VENDORS_VERSION};
+use kvarter_access::{Binding, ChangeError, Identity, Policy};
 use kvarter_cluster::{Cluster, MetaError, MetaView, NodeId};
-use kvarter_conventions::upgrade;
 use kvarter_page::Neighbour;
 use prost::{DecodeError, Message as _};
 use tokio::sync::watch;
@@ -41,8 +39,6 @@ pub(crate) enum AccessError {
     Refused(#[from] ChangeError),
     #[error(transparent)]
     Meta(#[from] MetaError),
-    #[error("{}", upgrade::refusal("roles and tokens", ACCESS_VERSION, *.is_held))]
-    NeedsUpgrade { is_held: bool },
 }
 
 /// Handle to the access policy of this node. Clones share the same policy.
@@ -147,38 +143,11 @@ impl Access {
     ) -> Result<T, AccessError> {
         let page_key = self.page_key(self.cluster.node()).unwrap_or_default();
         let changed = self.change_document(Policy::DOCUMENT, |meta| {
-            if meta.version() < ACCESS_VERSION {
-                return Err(AccessError::NeedsUpgrade { is_held: meta.is_version_held() });
-            }
             let (mut policy, now_us) = (read(meta, &self.configured), self.now_us());
             policy.forget_ended(self.confirmed_us());
             let result = change(&mut policy, now_us)?;
             policy.note_page_key(&page_key, now_us);
-            let stored = policy.without_configured();
-            // A node with an older release would drop a vendor's limit on how long its desired values stay in force
-            // (the maximum hold time) when it writes the policy.
-            if meta.version() < VENDORS_VERSION && stored.bindings.iter().any(|binding| binding.hold_max().is_some()) {
-                let problem = upgrade::refusal("the role `vendor`", VENDORS_VERSION, meta.is_version_held());
-                return Err(ChangeError::Limit { problem }.into());
-            }
-            // A node with an older release does not know the role `part`. It would refuse to renew the leases of edge
-            // parts, the programs beside the cluster that use this role.
-            if meta.version() < PARTS_VERSION && stored.bindings.iter().any(|binding| binding.role == Role::PART) {
-                let problem = upgrade::refusal("the role `part`", PARTS_VERSION, meta.is_version_held());
-                return Err(ChangeError::Limit { problem }.into());
-            }
-            let has_files_role = stored.bindings.iter().any(|binding| binding.role == Role::FILES);
-            if meta.version() < FILE_DELIVERIES_VERSION && has_files_role {
-                let problem = upgrade::refusal("the role `files`", FILE_DELIVERIES_VERSION, meta.is_version_held());
-                return Err(ChangeError::Limit { problem }.into());
-            }
-            // The role `discloser` has come with the same cluster version.
-            let has_discloser = stored.bindings.iter().any(|binding| binding.role == Role::DISCLOSER);
-            if meta.version() < FILE_DELIVERIES_VERSION && has_discloser {
-                let problem = upgrade::refusal("the role `discloser`", FILE_DELIVERIES_VERSION, meta.is_version_held());
-                return Err(ChangeError::Limit { problem }.into());
-            }
-            Ok((stored.encode_to_vec(), result))
+            Ok((policy.without_configured().encode_to_vec(), result))
         });
         changed.await
     }

@@ -18,7 +18,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_actors::version::ACCESS_VERSION;
 use kvarter_cluster::{Cluster, NodeId};
 use tokio::time::{sleep, timeout};
 use tokio_util::sync::CancellationToken;
@@ -150,12 +149,9 @@ impl Audit {
     }
 
     async fn copy_and_prune(&self) {
-        // Copy only once all nodes are upgraded, since older releases have no audit log.
-        if self.cluster.meta().version() >= ACCESS_VERSION {
-            for node in self.others().into_iter().filter(|node| self.cluster.has_route(*node)) {
-                // Ignore errors here, because an unresponsive node and a failed write have their own alarms.
-                drop(copies::fetch(&self.log, &self.cluster, node, false).await);
-            }
+        for node in self.others().into_iter().filter(|node| self.cluster.has_route(*node)) {
+            // Ignore errors here, because an unresponsive node and a failed write have their own alarms.
+            drop(copies::fetch(&self.log, &self.cluster, node, false).await);
         }
         if let Err(error) = self.log.blocking(AuditLog::prune).await {
             tracing::warn!(%error, "old files of the audit log cannot be deleted");

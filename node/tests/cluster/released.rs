@@ -9,7 +9,6 @@ mod hold;
 mod moves_and_repairs;
 mod schedules_and_trials;
 mod town_and_bindings;
-mod unbound_devices;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};

@@ -30,8 +30,6 @@ pub use model::{ModelSource, TownModel};
 pub use tally::{TalliedAttributes, Tally};
 
 const NAME_PREFIX: &str = "copy-";
-/// From this cluster version on, drill districts count in none of the town's services.
-const ISOLATION_VERSION: u32 = 11;
 /// Places in each drill district that stay free for a drill's other devices.
 const OTHER_DEVICES: u32 = 6_000;
 /// With less capacity in each, copies would need too many districts, which cannot be removed.
@@ -114,19 +112,8 @@ fn registration(copy: &CopiedDevice) -> v1::Device {
     drill_device(copy.name.as_str(), &copy.behaviour.kind)
 }
 
-/// Fails if the cluster would count the devices of a drill for its town.
-pub fn require_isolation(status: &v1::ClusterStatus) -> anyhow::Result<()> {
-    ensure!(
-        status.cluster_version >= ISOLATION_VERSION,
-        "the cluster's version is below {ISOLATION_VERSION}, so copies would count in the town's services and \
-         notifications: finish the upgrade to release 0.2.0 first"
-    );
-    Ok(())
-}
-
 /// How many copies a drill district takes. Fails if the cluster cannot host copies.
 pub(crate) fn district_capacity(status: &v1::ClusterStatus) -> anyhow::Result<u32> {
-    require_isolation(status)?;
     let needed = OTHER_DEVICES + DISTRICT_COPIES_MIN;
     let allowed = status.district_devices_max;
     ensure!(allowed >= needed, "copies need a `district_devices_max` of at least {needed}; the cluster has {allowed}");

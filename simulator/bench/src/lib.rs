@@ -21,7 +21,7 @@ mod scale;
 mod schedules;
 mod towns;
 
-pub use copies::{Copies, ModelSource, TalliedAttributes, Tally, TownModel, require_isolation};
+pub use copies::{Copies, ModelSource, TalliedAttributes, Tally, TownModel};
 pub use drill_districts::{count_real_devices, drill_device, drill_districts, remove_drill_devices, require_no_drill};
 pub use kvarter_import::devices::{InventoryFile, OptionNotation};
 pub use load::{

@@ -48,7 +48,6 @@ page-move-gateway = Gatewayen til { $devices } skal følge med. Det gør Kvarter
 page-move-gateway-bound = Konnektoren { $subject } beholder { $devices }. Lad distrikt og navn i dens indstillinger være uændrede.
 page-move-gateway-own-twin = Konnektoren { $subject } beholder sit navn og sine enheder, når dens egen post flyttes. Lad distrikt og navn i dens indstillinger være uændrede.
 page-move-never-connected = { $devices } har aldrig været forbundet, så konnektorer vil kun acceptere det nye navn. Mærket known_as={ $subject } bevarer den gamle konnektor og det gamle id.
-page-move-alarm = Den aktive alarm “{ $rule }” for { $devices } udløses på ny.
 page-move-interrupted = Forespørgslen blev afbrudt.
 page-move-rota-loses = Vagtplanen { $subject } vælger distriktet { $detail } og mister derfor { $devices }.
 page-move-receiver-loses = Modtageren { $subject } vælger distriktet { $detail } og mister derfor { $devices }.

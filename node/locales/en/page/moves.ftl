@@ -50,7 +50,6 @@ page-move-gateway = The gateway of { $devices } must follow. Kvarter's current c
 page-move-gateway-bound = The connector { $subject } keeps { $devices }. Leave its district and name settings unchanged.
 page-move-gateway-own-twin = The connector { $subject } keeps its name and its devices when its own entry moves. Leave its district and name settings unchanged.
 page-move-never-connected = { $devices } never connected, so connectors will accept only the new name. The label known_as={ $subject } keeps the old connector and id.
-page-move-alarm = The active alarm “{ $rule }” of { $devices } will be raised again.
 page-move-interrupted = The request was interrupted.
 page-move-rota-loses = The rota { $subject } selects the district { $detail }, so it loses { $devices }.
 page-move-receiver-loses = The receiver { $subject } selects the district { $detail }, so it loses { $devices }.

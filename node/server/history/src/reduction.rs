@@ -127,15 +127,8 @@ impl<'a> Reduction<'a> {
             |time_us| if has_hours(time_us) { (summaries.hour_of)(time_us) } else { (self.sums.day_of)(time_us) };
         let has_left = retirement.is_some() || (summaries.registration)(series.device).is_none();
         let validity = Validity::of(lasting.aggregation, (summaries.stale_after_us)(&kind, owner, series.attribute));
-        let thinning = Thinning {
-            aggregation: lasting.aggregation,
-            validity,
-            has_left,
-            source,
-            period_of: &period_of,
-            moved_us,
-            may_hide: summaries.have_spans,
-        };
+        let thinning =
+            Thinning { aggregation: lasting.aggregation, validity, has_left, source, period_of: &period_of, moved_us };
         let is_undone = self.sums.undone_imports.of(series.device);
         others.extend(self.neighbours.borrow_mut().find(series, &thinning.spans(&trusted)));
         others.retain(|row| row.value.number().is_some() && lasting.trusts(row) && !is_undone(row));

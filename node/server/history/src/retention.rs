@@ -13,7 +13,7 @@ use crate::segment_store::{HistoryError, SegmentStore};
 pub struct Owner<'a> {
     /// The name under which the rows are stored, as `{district}/{device}`.
     pub name: &'a str,
-    /// `None` for rows that were stored before cluster version 12.
+    /// `None` for rows that were stored before devices had ids.
     pub id: Option<DeviceId>,
     /// A time at which the device had the name. It tells devices without an id apart.
     pub time_us: i64,

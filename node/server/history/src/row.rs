@@ -133,7 +133,7 @@ pub struct Row {
     /// `span:`, and last `import:{id}`.
     pub who: Arc<str>,
     /// The device to which the row belongs. Rows of services and records have none, and neither have rows that were
-    /// stored before cluster version 12.
+    /// stored before devices had ids.
     pub device_id: Option<DeviceId>,
 }
 

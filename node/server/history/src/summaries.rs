@@ -53,8 +53,6 @@ pub struct Summaries<'a> {
     pub measured: &'a dyn Fn(&str, Series<'_>) -> Measured,
     /// Returns the age at which a value is stale, given the device's kind, the device and the attribute. `None`: never.
     pub stale_after_us: &'a dyn Fn(&str, Owner<'_>, &str) -> Option<i64>,
-    /// Whether summaries may state the time that they cover, which nodes before cluster version 12 do not understand.
-    pub have_spans: bool,
     /// Returns when the device with the given name moved to its district, if it has come from another one.
     pub moved_us: &'a dyn Fn(&str) -> Option<i64>,
     /// Returns the readings within a span that are in no file yet.
@@ -77,7 +75,6 @@ impl Summaries<'_> {
         retention: &|_, _| Retention::Kept,
         measured: &|_, _| None,
         stale_after_us: &|_, _, _| None,
-        have_spans: false,
         moved_us: &|_| None,
         unwritten: &|_| NamedReadings::new(),
         hour_of: &|_| 0,
@@ -98,8 +95,6 @@ pub(crate) struct Thinning<'a> {
     pub(crate) moved_us: i64,
     /// Whether the device has left this name, so that its late readings may be stored under another one.
     pub(crate) has_left: bool,
-    /// Whether a summary may cover copies of its readings, which only its span can hide.
-    pub(crate) may_hide: bool,
 }
 
 impl Thinning<'_> {
@@ -120,9 +115,9 @@ impl Thinning<'_> {
         for index in 0..imports.len() {
             let own = Piece::all(&imports[index].1);
             let mut cuts = Cuts::default();
-            cuts.around_others(&own, &neighbours, self.may_hide);
+            cuts.around_others(&own, &neighbours);
             for (_, (_, other)) in imports.iter().enumerate().filter(|(other, _)| *other != index) {
-                cuts.around_others(&own, &Piece::all(other), self.may_hide);
+                cuts.around_others(&own, &Piece::all(other));
             }
             imports[index].1 = self.join(&own, cuts);
         }

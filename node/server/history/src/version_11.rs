@@ -1,5 +1,4 @@
-//! Converts between today's summaries and those of cluster version 11, which do not state the time that they cover.
-//! Pure.
+//! Reads the summaries of release 0.2.0, which do not state the time that they cover. Pure.
 
 use crate::file::Footer;
 use crate::row::Row;
@@ -10,11 +9,6 @@ pub(crate) fn add_spans(footer: Footer, rows: &mut [Row]) {
     if footer.lacks_spans() {
         state_spans(rows);
     }
-}
-
-/// Removes the spans from `rows`, for a file that nodes of version 11 may read.
-pub(crate) fn remove_spans(rows: &mut [Row]) {
-    rows.iter_mut().filter(|row| row.covers_until_us().is_some()).for_each(|row| *row = row.with_span(None));
 }
 
 impl Footer {

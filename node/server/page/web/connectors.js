@@ -1,7 +1,7 @@
 // Lists the connectors, and binds devices to them. The rules are those of `actors/src/twins/decide/bindings.rs`.
 import { holdMaxMs, may, maySome } from "./access.js";
 import { change } from "./api.js";
-import { getTwins, listTwins, useList, useRead } from "./parts.js";
+import { getTwins, listTwins, useList } from "./parts.js";
 import { short } from "./words.js";
 
 /**
@@ -11,8 +11,6 @@ import { short } from "./words.js";
 
 export const KIND = "connector";
 export const CONNECTORS_MAX = 100;
-/** The first cluster version that has bindings. */
-const BINDINGS_VERSION = 12;
 
 export function maySeeConnectors() {
   return maySome("read", { kind: KIND });
@@ -44,12 +42,6 @@ export async function readAbandoned({ name, kind }) {
   const others = twins.filter(({ device, binding }) => binding?.connector === connector && device.name !== name);
   if (others.length === 0 || others.some(({ device }) => device.kind === KIND)) return null;
   return { connector: short(connector), count: others.length };
-}
-
-/** Whether the cluster has bindings. False until it has answered. */
-export function useHasBindings() {
-  const { data } = useRead("ClusterAdmin/GetClusterStatus", {}, 60_000);
-  return (/** @type {ClusterStatus | null} */ (data)?.clusterVersion ?? 0) >= BINDINGS_VERSION;
 }
 
 /** A first binding needs `configure`. A change also needs `steer`, without the limit of a vendor. @param {Twin} twin */

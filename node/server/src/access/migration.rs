@@ -7,7 +7,7 @@ use tokio::time::sleep;
 use super::{Access, Policy, SEEN_MAX};
 
 impl Access {
-    /// Retries until the policy is stored, since that needs a leader and cluster version 9.
+    /// Retries until the policy is stored, since that needs a leader.
     pub(crate) async fn store_implicit_policy(self) {
         while !self.cluster.meta().documents.contains_key(Policy::DOCUMENT) && self.change(|_, _| Ok(())).await.is_err()
         {

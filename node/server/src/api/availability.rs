@@ -2,7 +2,6 @@
 //! shard decides each change and enforces it afterwards.
 
 use kvarter_actors::message;
-use kvarter_actors::version::AVAILABILITY_VERSION;
 use kvarter_api::v1::availability_service_server::AvailabilityService;
 use kvarter_api::v1::hold_choice::Choice;
 use kvarter_api::v1::{
@@ -63,9 +62,6 @@ impl AvailabilityService for Availability {
 
 /// Returns the shard of the device with the name `public`, and the device's short name.
 async fn locate(caller: &Caller, public: &str) -> Result<(ShardId, String), Status> {
-    if !caller.catalog().knows(AVAILABILITY_VERSION) {
-        return Err(status::limit(caller.catalog().refusal("repairs and exemptions", AVAILABILITY_VERSION)));
-    }
     let device = name::parse_device(public, "name")?;
     Ok((caller.shard_of(device.district()).await?, device.short()))
 }

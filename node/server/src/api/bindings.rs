@@ -12,7 +12,7 @@ use kvarter_access::{Scope, Subject};
 use kvarter_actors::message::{
     self, BindingAction, ChangeBindings, ConnectorBinding, ConnectorStatus, Failure, NamedBinding,
 };
-use kvarter_actors::version::{BINDINGS_VERSION, SAFE_DEFAULTS_VERSION};
+use kvarter_actors::version::SAFE_DEFAULTS_VERSION;
 use kvarter_actors::{connector_denial, may_read_new_connector};
 use kvarter_api::v1::connector_service_server::ConnectorService;
 use kvarter_api::v1::{
@@ -46,9 +46,6 @@ pub(crate) struct Connectors;
 impl ConnectorService for Connectors {
     async fn bind_devices(&self, request: Request<BindDevicesRequest>) -> Result<Response<BindingOutcomes>, Status> {
         let (caller, request) = Caller::of(request)?;
-        if !caller.catalog().knows(BINDINGS_VERSION) {
-            return Err(status::limit(version_refusal(&caller)));
-        }
         let BindDevicesRequest { devices, connector, client, confirmed, dry_run } = request;
         let has_levels = devices.iter().any(|device| !device.address_parts.is_empty());
         if has_levels && !caller.catalog().knows(SAFE_DEFAULTS_VERSION) {
@@ -74,7 +71,7 @@ impl ConnectorService for Connectors {
     }
 
     async fn claim_devices(&self, request: Request<ClaimDevicesRequest>) -> Result<Response<BindingOutcomes>, Status> {
-        let (caller, request) = caller_of(request)?;
+        let (caller, request) = Caller::of(request)?;
         let own = ConnectorBinding {
             protocol: request.protocol,
             expected_delay_s: request.expected_delay_s,
@@ -90,7 +87,7 @@ impl ConnectorService for Connectors {
     }
 
     async fn yield_devices(&self, request: Request<YieldDevicesRequest>) -> Result<Response<BindingOutcomes>, Status> {
-        let (caller, request) = caller_of(request)?;
+        let (caller, request) = Caller::of(request)?;
         let own = named(&request.connector)?;
         let names = name::parse_distinct_devices(&request.names, "names")?;
         let devices = names.into_iter().map(|name| (name, own.clone())).collect();
@@ -101,7 +98,7 @@ impl ConnectorService for Connectors {
         &self,
         request: Request<DeclarePointsRequest>,
     ) -> Result<Response<BindingOutcomes>, Status> {
-        let (caller, request) = caller_of(request)?;
+        let (caller, request) = Caller::of(request)?;
         points::declare(&caller, request).await.map(response)
     }
 
@@ -109,7 +106,7 @@ impl ConnectorService for Connectors {
         &self,
         request: Request<DeclareMissingInputsRequest>,
     ) -> Result<Response<BindingOutcomes>, Status> {
-        let (caller, request) = caller_of(request)?;
+        let (caller, request) = Caller::of(request)?;
         let own = named(&request.connector)?;
         let asked = |device: DeviceInputs| {
             let binding = ConnectorBinding { missing_inputs: device.attributes, ..own.clone() };
@@ -120,7 +117,7 @@ impl ConnectorService for Connectors {
     }
 
     async fn record_plants(&self, request: Request<RecordPlantsRequest>) -> Result<Response<BindingOutcomes>, Status> {
-        let (caller, request) = caller_of(request)?;
+        let (caller, request) = Caller::of(request)?;
         let own = named(&request.connector)?;
         let asked = |DevicePlant { device, plant }: DevicePlant| {
             let binding = ConnectorBinding { plant: plant.map(plant_from_public), ..own.clone() };
@@ -134,7 +131,7 @@ impl ConnectorService for Connectors {
         &self,
         request: Request<ConfirmPlantsRequest>,
     ) -> Result<Response<BindingOutcomes>, Status> {
-        let (caller, request) = caller_of(request)?;
+        let (caller, request) = Caller::of(request)?;
         let names = name::parse_distinct_devices(&request.names, "names")?;
         let devices = names.into_iter().map(|name| (name, ConnectorBinding::default())).collect();
         let template = ChangeBindings { confirmed: request.new_equipment, ..request_to(BindingAction::ConfirmPlants) };
@@ -146,9 +143,6 @@ impl ConnectorService for Connectors {
         request: Request<GetBindingRevisionRequest>,
     ) -> Result<Response<BindingRevision>, Status> {
         let (caller, _) = Caller::of(request)?;
-        if !caller.catalog().knows(BINDINGS_VERSION) {
-            return Ok(Response::new(BindingRevision::default()));
-        }
         let caller = caller.with_deadline(REVISION_DEADLINE);
         let read = async |shard: ShardId| {
             let read = caller.ask(shard, message::ReadBindingRevision {}).await.ok()?;
@@ -162,24 +156,10 @@ impl ConnectorService for Connectors {
         &self,
         request: Request<FindSensorsRequest>,
     ) -> Result<Response<FindSensorsResponse>, Status> {
-        let (caller, request) = caller_of(request)?;
+        let (caller, request) = Caller::of(request)?;
         let sensors = sensors::find(&caller, &request.ids).await?;
         Ok(Response::new(FindSensorsResponse { sensors }))
     }
-}
-
-/// Splits a connector's request like [`Caller::of`]. A connector calls only once some node has told it of bindings, so
-/// if this node does not know them yet, the connector should try again.
-fn caller_of<T>(request: Request<T>) -> Result<(Caller, T), Status> {
-    let (caller, request) = Caller::of(request)?;
-    if !caller.catalog().knows(BINDINGS_VERSION) {
-        return Err(status::of_failure(&Failure::new(message::FailureReason::NotLeader, version_refusal(&caller))));
-    }
-    Ok((caller, request))
-}
-
-fn version_refusal(caller: &Caller) -> String {
-    caller.catalog().refusal("bindings to connectors", BINDINGS_VERSION)
 }
 
 fn request_to(action: BindingAction) -> ChangeBindings {

@@ -305,10 +305,11 @@ impl Caller {
         freed.map_err(|failure| status::of_failure(&failure))
     }
 
-    /// Adds the new names of moving devices to a summary policy that lists no ids yet. An admin set that policy and no
-    /// rights are checked here, so call this only for moves that have passed a dry run.
-    pub(crate) async fn extend_summary_policy(&self, moves: &[message::DeviceMove]) -> Result<(), Status> {
-        version_11::summary_policy::follow_moves(&self.node.city, moves, self.writes()).await
+    /// Waits until the summary policy lists its devices by id, so that it follows them to new names.
+    pub(crate) async fn await_summary_policy(&self) -> Result<(), Status> {
+        let converted = Box::pin(version_11::summary_policy::convert(self.node.city.clone()));
+        let converted = tokio::time::timeout(self.deadline() / 2, converted).await;
+        converted.map_err(|_elapsed| status::not_leader("the summary policy is still being upgraded: try again"))
     }
 
     /// Sends `question` to the leader of `shard`, which is this node or another one, with the caller's rights.

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use kvarter_access::Permission;
 use kvarter_actors::KEPT_NAMED_MAX;
 use kvarter_actors::message::{self, Failure};
-use kvarter_actors::version::{DEVICE_IDS_VERSION, FILE_DELIVERIES_VERSION, UNCERTAIN_IMPORTS_VERSION};
 use kvarter_api::v1::import_service_server::ImportService;
 use kvarter_api::v1::{
     CheckRegistrationsRequest, CheckRegistrationsResponse, ExtendImportRequest, Import, ImportReadingsRequest,
@@ -26,7 +25,6 @@ use crate::api::list_preview::ListPreviews;
 use crate::api::twins::register;
 use crate::api::{name, status, timestamp};
 use crate::audit::Outcome;
-use crate::version_11;
 
 /// Maximum number of readings in one request.
 const READINGS_MAX: usize = 10_000;
@@ -45,7 +43,7 @@ impl ImportService for Imports {
         let ImportReadingsRequest { parent, readings } = request;
         let district = name::parse_district(&parent, "parent")?.short();
         admit(&caller, readings.len())?;
-        let mut import = message::ImportReadings { readings: from_public(&caller, readings, &district, "readings")? };
+        let mut import = message::ImportReadings { readings: from_public(readings, &district, "readings")? };
         let shard = caller.shard_of(&district).await?;
         Box::pin(find_earlier_bearers(&caller, &mut import.readings)).await?;
         let message::Done { position } = caller.ask(shard, import).await?;
@@ -60,8 +58,8 @@ impl ImportService for Imports {
         let ExtendImportRequest { parent, id, title, readings, shared_readings, connector } = request;
         let district = name::parse_district(&parent, "parent")?.short();
         admit(&caller, readings.len() + shared_readings.len())?;
-        let readings = from_public(&caller, readings, &district, "readings")?;
-        let shared_readings = from_public(&caller, shared_readings, &district, "shared_readings")?;
+        let readings = from_public(readings, &district, "readings")?;
+        let shared_readings = from_public(shared_readings, &district, "shared_readings")?;
         let shard = caller.shard_of(&district).await?;
         let mut extend = message::ExtendImport { district, id, title, readings, shared_readings, connector };
         if extend.connector.is_empty() {
@@ -257,13 +255,10 @@ impl FollowedPart {
     /// Finds the devices that had the names in `part` when the list was imported.
     async fn find(caller: &Caller, part: &message::ListPart) -> Result<Self, Status> {
         let names = part.moved.iter().map(|change| &change.name).chain(&part.targets).cloned().collect();
-        if !caller.catalog().knows(DEVICE_IDS_VERSION) {
-            return Ok(Self { new_names: version_11::present_names(caller, names).await?, ..Self::default() });
-        }
         let bearers = caller.bearers(names).await?;
         let mut followed = Self::default();
         for name in &part.targets {
-            // A shard sends no time if it had no ids yet, and then the name means its last bearer.
+            // Without a time, the name means its last bearer.
             let time_us = if part.began_us == 0 { i64::MAX } else { part.began_us };
             if let Some(life) = bearers[name].at(time_us) {
                 followed.add(name, life)?;
@@ -290,7 +285,7 @@ impl FollowedPart {
     }
 }
 
-pub(crate) fn being_moved() -> Status {
+fn being_moved() -> Status {
     let text = "a device of the import is being moved: repeat the undo";
     status::of_failure(&Failure::new(message::FailureReason::Conflict, text))
 }
@@ -329,17 +324,10 @@ fn to_public(import: message::Import) -> Import {
 }
 
 fn from_public(
-    caller: &Caller,
     readings: Vec<ImportedReading>,
     district: &str,
     field: &str,
 ) -> Result<Vec<message::ImportedReading>, Status> {
-    let catalog = caller.catalog();
-    if !catalog.knows(UNCERTAIN_IMPORTS_VERSION)
-        && readings.iter().any(|reading| reading.uncertain || reading.estimated)
-    {
-        return Err(status::limit(catalog.refusal("imports of uncertain readings", UNCERTAIN_IMPORTS_VERSION)));
-    }
     let convert = |(index, reading): (usize, ImportedReading)| {
         let ImportedReading {
             device,
@@ -366,7 +354,7 @@ fn from_public(
             uncertain,
             estimated,
             replaces,
-            summed: summed && catalog.knows(FILE_DELIVERIES_VERSION),
+            summed,
             starting_count,
             id: DeviceId::to_message(id),
             earlier: None,

@@ -13,7 +13,6 @@ mod survey;
 mod tests;
 
 use kvarter_actors::message;
-use kvarter_actors::version::DEVICE_MOVES_VERSION;
 use kvarter_api::v1::move_service_server::MoveService;
 use kvarter_api::v1::{
     DeviceMove, FreeNameRequest, FreeNameResponse, ListDependentsRequest, ListDependentsResponse, MoveDevicesRequest,
@@ -41,7 +40,6 @@ impl MoveService for Moves {
         if dry_run {
             caller.audit().mark_as_routine();
         }
-        check_version(&caller)?;
         status::check_count("moves", moves.len(), MOVES_MAX, "devices")?;
         let moves = moves.iter().enumerate().map(move_from_public).collect::<Result<_, _>>()?;
         let run = Box::pin(run::Run::prepare(&caller, moves)).await?;
@@ -68,18 +66,10 @@ impl MoveService for Moves {
 
     async fn free_name(&self, request: Request<FreeNameRequest>) -> Result<Response<FreeNameResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
-        check_version(&caller)?;
         let device = name::parse_device(&request.name, "name")?;
         caller.free_name(&device).await?;
         Ok(Response::new(FreeNameResponse {}))
     }
-}
-
-fn check_version(caller: &Caller) -> Result<(), Status> {
-    if caller.catalog().knows(DEVICE_MOVES_VERSION) {
-        return Ok(());
-    }
-    Err(status::limit(caller.catalog().refusal("moves of devices", DEVICE_MOVES_VERSION)))
 }
 
 fn move_from_public((index, public): (usize, &DeviceMove)) -> Result<message::DeviceMove, Status> {

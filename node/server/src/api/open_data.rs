@@ -152,8 +152,8 @@ impl Publication {
     }
 }
 
-/// Marks each indicator (a computed statistic) as uncertain if its completeness attribute is 0. Before cluster version
-/// 12, its service cannot store that quality.
+/// Marks each indicator (a computed statistic) as uncertain if its completeness attribute is 0. Indicators that
+/// earlier releases stored lack that quality.
 fn mark_indicators_without_data(reported: &mut [ReportedAttribute]) {
     let zeros = reported.iter().filter(|one| one.value.as_ref().and_then(Value::number) == Some(0.0));
     let zeros: Vec<_> = zeros.map(|one| one.attribute.clone()).collect();

@@ -8,7 +8,6 @@ mod selection;
 
 use std::collections::BTreeMap;
 
-use kvarter_actors::version::ROTAS_VERSION;
 use kvarter_actors::{CITY, message};
 use kvarter_api::v1::rota_service_server::RotaService;
 use kvarter_api::v1::{
@@ -242,7 +241,7 @@ fn require_kind(caller: &Caller) -> Result<(), Status> {
     match caller.catalog().kind(kinds::Rota::NAME) {
         Some(kind) if kind.is_rota() => Ok(()),
         Some(_) => Err(status::limit("the town has a kind `rota` of its own, which hides the built-in one")),
-        None => Err(status::limit(caller.catalog().refusal("on-call rotas", ROTAS_VERSION))),
+        None => Err(status::not_leader("the built-in kind `rota` is not stored yet: try again")),
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 
 use kvarter_access::{Permission, Scope, Target};
 use kvarter_actors::message;
-use kvarter_actors::version::{CORRECTIONS_VERSION, SENSORS_VERSION};
 use kvarter_api::v1::sensor_service_server::SensorService;
 use kvarter_api::v1::{ExchangeSensorRequest, ExchangeSensorResponse, GetTwinHistoryRequest, HistoryPoint};
 use kvarter_conventions::time::DAY_US;
@@ -29,12 +28,6 @@ impl SensorService for Sensors {
     ) -> Result<Response<ExchangeSensorResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
         let ExchangeSensorRequest { name, sensor_id, old_counts, new_counts, dry_run, correct, confirmed } = request;
-        if !caller.catalog().knows(SENSORS_VERSION) {
-            return Err(status::limit(caller.catalog().refusal("exchanges of sensors", SENSORS_VERSION)));
-        }
-        if correct && !caller.catalog().knows(CORRECTIONS_VERSION) {
-            return Err(status::limit(caller.catalog().refusal("corrections of exchanges", CORRECTIONS_VERSION)));
-        }
         let device = name::parse_device(&name, "name")?;
         let shard = caller.shard_of(device.district()).await?;
         let sensor_id = sensor_id.trim().to_owned();

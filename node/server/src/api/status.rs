@@ -120,9 +120,7 @@ pub(crate) fn of_access_error(error: AccessError) -> Status {
         AccessError::Refused(ChangeError::NotFound { problem }) => not_found(problem),
         AccessError::Refused(ChangeError::Forbidden { problem }) => forbidden(problem),
         AccessError::Meta(error) => of_meta_error(&error),
-        AccessError::Refused(ChangeError::Limit { .. } | ChangeError::LastAdmin) | AccessError::NeedsUpgrade { .. } => {
-            limit(error.to_string())
-        }
+        AccessError::Refused(ChangeError::Limit { .. } | ChangeError::LastAdmin) => limit(error.to_string()),
     }
 }
 

@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use kvarter_access::{Permission, Role};
 use kvarter_actors::town::{OWN_DAYS_MAX, ServiceValues, TownChange};
-use kvarter_actors::version::TOWN_SETTINGS_VERSION;
 use kvarter_actors::{Catalog, Class, Kind};
 use kvarter_api::v1::town_service_server::TownService;
 use kvarter_api::v1::{
@@ -94,7 +93,7 @@ fn town_settings(caller: &Caller) -> TownSettings {
     };
     let services = catalog.town().services.iter().filter(|(kind, values)| !values.is_empty() && may_read(kind));
     let services = services.map(of_service).collect();
-    TownSettings { calendar: Some(town_calendar(caller)), services, supported: catalog.knows(TOWN_SETTINGS_VERSION) }
+    TownSettings { calendar: Some(town_calendar(caller)), services, supported: true }
 }
 
 fn town_calendar(caller: &Caller) -> TownCalendar {

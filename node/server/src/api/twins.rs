@@ -135,9 +135,8 @@ pub(super) async fn patch_for_anybody(
     let name = device.short();
     let priority = command::priority_from_public(priority, "priority")?;
     let for_ms = twin::hold_time_from_public(hold_time, "hold_time")?;
-    // Decide whether to store the caller as the holder (owner) of these desired values. Older releases know neither
-    // priorities nor holders, so a request without a priority gets no holder and still works in a mixed cluster. A
-    // vendor's values always get one, since a vendor may change only its own.
+    // Decide whether to store the caller as the holder (owner) of these desired values. A request without a
+    // priority gets no holder. A vendor's values always get one, since a vendor may change only its own.
     let has_holder = priority != Priority::Default.to_message() || caller.rights().is_vendor();
     let holder = if has_holder { subject } else { String::new() };
     let is_of_portal = has_role_portal(caller, &name) || as_portal && caller.rights().is_unrestricted;

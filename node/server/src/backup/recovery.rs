@@ -14,7 +14,6 @@ use futures::TryStreamExt as _;
 use futures::future::LocalBoxFuture;
 use kvarter_actors::Catalog;
 use kvarter_actors::recovery::pending_moves;
-use kvarter_actors::version::DEVICE_MOVES_VERSION;
 use kvarter_api::v1::Restore;
 use kvarter_cluster::{MetaBackup, ShardId};
 use kvarter_conventions::portal_store::{self, TOWN, VOTE_SEALED_KEY};
@@ -108,10 +107,8 @@ impl Recovery {
             notes.extend(later::carry_over(&mut meta.documents, wanted.until_us, earlier.as_ref(), &later)?);
             links::store_revoked(&manifests, choice.main().town(), &mut meta.documents);
             notes.extend(repairs::carry_over(&manifests, choice.main().town(), meta.version(), &mut meta.documents));
-            if meta.version() >= DEVICE_MOVES_VERSION {
-                let shards = choice.shards.keys().copied().map(ShardId).filter(|shard| *shard != ShardId::META);
-                meta.documents.extend(shards.map(|shard| (pending_moves(shard), Bytes::new())));
-            }
+            let shards = choice.shards.keys().copied().map(ShardId).filter(|shard| *shard != ShardId::META);
+            meta.documents.extend(shards.map(|shard| (pending_moves(shard), Bytes::new())));
 
             let state_time = Some(timestamp(state_us(&choice, wanted.until_us)));
             let mut town = Town::of(&meta.documents);

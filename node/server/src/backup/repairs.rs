@@ -12,7 +12,7 @@ use base64::engine::general_purpose::STANDARD;
 use futures::future::try_join_all;
 use kvarter_actors::message::{FailureCause, RepeatRepair};
 use kvarter_actors::recovery::PENDING_REPAIRS;
-use kvarter_actors::version::{AVAILABILITY_VERSION, SAFE_DEFAULTS_VERSION};
+use kvarter_actors::version::SAFE_DEFAULTS_VERSION;
 use kvarter_actors::{Catalog, City, DeviceNumber, ShardState, TwinRef};
 use kvarter_conventions::district_of_short;
 use prost::Message as _;
@@ -73,7 +73,7 @@ pub(super) fn carry_over(manifests: &[Manifest], town: &str, version: u32, docum
     let knows_repairs = |it: &&Manifest| it.town() == town && !it.holds_orders && it.devices.is_some();
     let Some(latest) = manifests.iter().rfind(knows_repairs) else { return Vec::new() };
     let mut lines = Vec::new();
-    let mut sentences = carry_over_repairs(latest, version, &mut lines);
+    let mut sentences = carry_over_repairs(latest, &mut lines);
     sentences.extend(carry_over_stops(latest, version, &mut lines));
     if !lines.is_empty() {
         documents.insert(PENDING_REPAIRS.to_owned(), lines.join("\n").into());
@@ -102,24 +102,18 @@ fn carry_over_stops(latest: &Manifest, version: u32, lines: &mut Vec<String>) ->
     ))
 }
 
-fn carry_over_repairs(latest: &Manifest, version: u32, lines: &mut Vec<String>) -> Vec<String> {
+fn carry_over_repairs(latest: &Manifest, lines: &mut Vec<String>) -> Vec<String> {
     let names = device_names(&latest.repairs);
     let unknown = format!(
         "Repairs that began after {} are unknown, and those that ended after the restored time are open again: ask the \
          crews, and check `kvarter twin list --out-of-service`.",
         time(latest.began_us)
     );
-    match (version >= AVAILABILITY_VERSION, names.is_empty()) {
-        (false, true) => Vec::new(),
-        (false, false) => {
-            vec![format!("warning: this state is from before the upgrade. Take out of service again: {names}"), unknown]
-        }
-        (true, true) => vec![unknown],
-        (true, false) => {
-            lines.extend_from_slice(&latest.repairs);
-            vec![format!("These devices stay out of service, if the restored state has them: {names}"), unknown]
-        }
+    if names.is_empty() {
+        return vec![unknown];
     }
+    lines.extend_from_slice(&latest.repairs);
+    vec![format!("These devices stay out of service, if the restored state has them: {names}"), unknown]
 }
 
 /// Repeats the pending repairs and emergency stops, retrying until that succeeds. Every node runs this,
@@ -168,7 +162,7 @@ async fn repeat_one(city: &City, repair: &RepeatRepair) -> anyhow::Result<()> {
 mod tests {
     use super::*;
 
-    /// An encoded repair with only the device name `a/pump`, as cluster version 11 writes it.
+    /// An encoded repair with only the device name `a/pump`, as release 0.2.0 wrote it.
     const PUMP: &str = "CgZhL3B1bXA=";
 
     #[test]
@@ -196,13 +190,10 @@ mod tests {
             listed(4),
         ];
         let mut documents = Documents::new();
-        let sentences = carry_over(&manifests[..3], "t", AVAILABILITY_VERSION, &mut documents);
+        let sentences = carry_over(&manifests[..3], "t", SAFE_DEFAULTS_VERSION, &mut documents);
         assert!(sentences[0].ends_with(": a/pump") && documents[PENDING_REPAIRS] == PUMP, "{sentences:?}");
 
-        carry_over(&manifests, "t", AVAILABILITY_VERSION, &mut documents);
+        carry_over(&manifests, "t", SAFE_DEFAULTS_VERSION, &mut documents);
         assert!(documents.is_empty(), "it was put back");
-
-        let sentences = carry_over(&manifests[..3], "t", AVAILABILITY_VERSION - 1, &mut documents);
-        assert!(sentences[0].starts_with("warning") && documents.is_empty(), "{sentences:?}");
     }
 }

@@ -90,15 +90,7 @@ impl Pages {
         let (history, city, shard) = (self.history.clone(), self.city.clone(), self.shard);
         let query = HistoryQuery { many: self.series[indexes.clone()].to_vec(), ..self.query.clone() };
         let page = async move {
-            let mut answer = history.query(&city, shard, &query).await;
-            if answer.is_none() && query.excerpt_from_us.is_none() && query.many[0].owner.is_none() {
-                // Fall back to a query for the first series only, since nodes with earlier releases answer only for one
-                // series.
-                let WantedSeries { device, attribute, .. } = query.many[0].clone();
-                answer =
-                    history.query(&city, shard, &HistoryQuery { device, attribute, many: Vec::new(), ..query }).await;
-            }
-            let histories = answer.ok_or_else(|| status::no_replica(shard))?;
+            let histories = history.query(&city, shard, &query).await.ok_or_else(|| status::no_replica(shard))?;
             Ok((indexes, histories.map_err(|failure| status::of_failure(&failure))?))
         };
         // Run the query as a task. Otherwise it would not be polled while the caller is not reading, and would never

@@ -37,11 +37,10 @@ struct Wanted {
     name: String,
     #[prost(uint64, tag = "3")]
     offset: u64,
-    /// A query for one series. Releases before cluster version 9 ignore it, and answer with the file names.
+    /// A query for one series.
     #[prost(message, optional, tag = "4")]
     query: Option<HistoryQuery>,
-    /// A query for many series. It has its own field because releases before cluster version 11 would misread it in
-    /// `query`.
+    /// A query for many series.
     #[prost(message, optional, tag = "5")]
     query_of_many: Option<HistoryQuery>,
 }

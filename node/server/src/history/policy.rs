@@ -1,14 +1,13 @@
 //! The policy for which devices keep hourly and daily summaries when their readings expire. It is stored as a document
 //! in the meta group.
 //!
-//! The policy lists devices by id. History rows from before cluster version 12 have only a name, so the policy also
+//! The policy lists devices by id. History rows from before devices had ids have only a name, so the policy also
 //! stores which names the listed devices had when they were listed. Later names need no record, since their rows have ids.
 
 use std::borrow::Borrow;
 use std::collections::BTreeSet;
 
 use kvarter_actors::message::DeviceLife;
-use kvarter_actors::version::SUMMARIES_VERSION;
 use kvarter_actors::{Attribute, Class, Kind, SUMMARY_POLICY, Summary, ValueType};
 use kvarter_cluster::{Cluster, MetaView};
 use kvarter_conventions::{DeviceId, InDistrict as _, district_of_short};
@@ -29,19 +28,17 @@ pub(crate) const SELECTED_MAX: usize = 10_000;
 pub(crate) struct SummaryPolicy {
     #[prost(bool, tag = "1")]
     pub(crate) is_off: bool,
-    /// The names that were selected at cluster version 11, sorted. [`crate::version_11::summary_policy`] explains when
-    /// they apply.
+    /// The selected names, sorted. [`crate::version_11::summary_policy`] explains when they apply.
     #[prost(string, repeated, tag = "2")]
     pub(crate) selected_names: Vec<String>,
     /// A counter that rises whenever a change of these settings requires deleting history summaries. Summaries are
     /// deleted only when the counter rises, so missing or damaged settings cannot cause their loss.
     #[prost(uint64, tag = "3")]
     pub(crate) revision: u64,
-    /// The names that were excluded at cluster version 11, sorted.
+    /// The excluded names, sorted.
     #[prost(string, repeated, tag = "4")]
     pub(crate) excluded_names: Vec<String>,
-    /// Whether the listed names have been converted to ids. This and the following fields are stored from cluster
-    /// version 12 on.
+    /// Whether the listed names have been converted to ids.
     #[prost(bool, tag = "5")]
     pub(crate) has_ids: bool,
     /// The sorted ids of the devices that keep summaries although they are about people.
@@ -100,8 +97,7 @@ impl Choice {
 
 impl SummaryPolicy {
     pub(crate) fn of(meta: &MetaView) -> Self {
-        let document = meta.documents.get(SUMMARY_POLICY).filter(|_| meta.version() >= SUMMARIES_VERSION);
-        let decoded = document.and_then(|document| Self::decode(&**document).ok());
+        let decoded = meta.documents.get(SUMMARY_POLICY).and_then(|document| Self::decode(&**document).ok());
         decoded.unwrap_or(Self { is_off: true, ..Self::default() })
     }
 
@@ -212,7 +208,7 @@ impl SummaryPolicy {
         let mut periods = std::mem::take(&mut self.periods);
         periods.retain(|period| !changed.contains(&period.id));
         periods.extend(choices.iter().flat_map(|(life, _)| NamePeriod::all_of(life)));
-        // An unlisted device needs a period only to override what version 11 has listed under that name.
+        // An unlisted device needs a period only to override an exclusion of that name.
         periods.retain(|it| {
             self.choice_of_id(it.id) != Choice::ByKind || self.choice_of_name(&it.name) == Choice::Excluded
         });

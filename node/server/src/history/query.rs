@@ -47,19 +47,19 @@ pub(crate) struct HistoryQuery {
     #[prost(int64, repeated, tag = "7")]
     pub(crate) borders_us: Vec<i64>,
     /// Whether the caller's rights are only known to cover the twin that has this name now, and not retired twins that
-    /// had it before. It is ignored for a series with an owner. Since cluster version 9.
+    /// had it before. It is ignored for a series with an owner.
     #[prost(bool, tag = "8")]
     pub(crate) is_only_for_current: bool,
     /// The series to read instead of `device` and `attribute`, sorted by name. Their answers have no events unless
-    /// `device` is set too. Since cluster version 11.
+    /// `device` is set too.
     #[prost(message, repeated, tag = "9")]
     pub(crate) many: Vec<WantedSeries>,
     /// If set, the query returns the raw rows of the series in `many` from this time on, in the form of events. The
     /// caller uses them to join the history of a moved device across its names. If `device` is set too, that device's
-    /// other events are included. Since cluster version 11.
+    /// other events are included.
     #[prost(int64, optional, tag = "20")]
     pub(crate) excerpt_from_us: Option<i64>,
-    /// Whether a raw answer begins with the last reading before the span. This and the next: since cluster version 12.
+    /// Whether a raw answer begins with the last reading before the span.
     #[prost(bool, tag = "21")]
     pub(crate) with_previous: bool,
     /// Whether a raw answer ends with the first reading after the span.
@@ -102,7 +102,7 @@ pub(crate) struct WantedSeries {
     /// and to series with an owner. Tag 21 is taken by earlier releases.
     #[prost(bool, tag = "22")]
     pub(crate) has_predecessors: bool,
-    /// The device whose rows are wanted. `None` for a twin without an id. Since cluster version 12.
+    /// The device whose rows are wanted. `None` for a twin without an id.
     #[prost(message, optional, tag = "23")]
     pub(crate) owner: Option<Owner>,
 }

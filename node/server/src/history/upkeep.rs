@@ -3,7 +3,6 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_actors::version::{MERGING_VERSION, SUMMARY_SPANS_VERSION, SUMS_VERSION};
 use kvarter_conventions::time::DAY;
 use kvarter_history::{Bounds, MergeLimits, SegmentStore, Series, Summaries, Sums};
 use tokio::time::{sleep, timeout};
@@ -47,20 +46,11 @@ impl History {
         let bytes = if self.lacks_space(disk) { readings.after_notice(self.readings_quota(replica)) } else { u64::MAX };
         let bounds = Bounds { age: self.age(), confirmed_us: replica.city.cluster().confirmed_time().0, bytes };
         let summaries_lack_space = self.summaries_lack_space(disk);
-        let meta = replica.city.cluster().meta();
-        // While an operator keeps the cluster at an old version, do not start reducing expired readings to daily sums.
-        // After a downgrade, the older release would take those files for readings and delete them. If such files
-        // already exist, they are continued.
-        let is_held_before_sums = meta.is_version_held() && meta.version() < SUMS_VERSION;
-        let pruned = if is_held_before_sums && store.expired_us().is_none() {
-            Some(store.prune_without_sums(bounds))
-        } else {
-            self.with_sums(replica, |mut sums| {
-                sums.summaries.bytes =
-                    if summaries_lack_space { summaries.after_notice(sums.summaries.bytes) } else { u64::MAX };
-                store.prune(bounds, sums)
-            })
-        };
+        let pruned = self.with_sums(replica, |mut sums| {
+            sums.summaries.bytes =
+                if summaries_lack_space { summaries.after_notice(sums.summaries.bytes) } else { u64::MAX };
+            store.prune(bounds, sums)
+        });
         let shard = replica.shard;
         match pruned {
             None | Some(Ok(0)) => {}
@@ -79,9 +69,7 @@ impl History {
     async fn last_to_merge(&self, replica: &Replica) -> u64 {
         let city = &replica.city;
         let unlimited = MergeLimits { entry: u64::MAX, bytes: self.readings_quota(replica) };
-        if city.cluster().meta().version() < MERGING_VERSION
-            || replica.store().next_merge(unlimited, Sums::NONE).is_none()
-        {
+        if replica.store().next_merge(unlimited, Sums::NONE).is_none() {
             return 0;
         }
         let Ok(log) = city.feed_bounds(replica.shard, BOUNDS_DEADLINE).await else { return 0 };
@@ -136,7 +124,6 @@ impl History {
                 let kind = catalog.kind(kind)?;
                 replica.stale_after_us(owner.name, owner.id, kind, kind.attribute_named(attribute)?, &catalog)
             },
-            have_spans: city.cluster().meta().version() >= SUMMARY_SPANS_VERSION,
             moved_us: &|device| replica.moved_us(device),
             unwritten: &|span| replica.contents.lock().recent_within(span),
             hour_of: &|time_us| sums::hour_of(city.time_zone(), time_us),

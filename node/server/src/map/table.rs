@@ -161,9 +161,7 @@ impl Table {
                 longitude: read.longitudes[place],
                 state: MapState::try_from(i32::try_from(read.states[place]).unwrap_or_default()).unwrap_or_default(),
                 level: u8::try_from(read.levels[place]).unwrap_or(NO_LEVEL),
-                // Older releases do not report whether a device's readings are replayed from a recording. Assume that
-                // they are if that holds for most of the city's devices.
-                is_recorded: read.recorded.get(place).copied().unwrap_or(self.clocks.city_behind_us() > 0),
+                is_recorded: read.recorded[place],
             };
             let identity = if number >= described_from { described.next() } else { None };
             if let Some((_, known)) = expected.next_if(|(device, _)| *device == number) {

@@ -174,8 +174,6 @@ fn refusal_of(error: AccessError) -> Refusal {
             Refusal::Forbidden(format!("{field}: {problem}"))
         }
         AccessError::Refused(error) => Refusal::Forbidden(error.to_string()),
-        AccessError::Meta(_) | AccessError::NeedsUpgrade { .. } => {
-            Refusal::Unavailable(format!("the cluster cannot store a new session: {error}"))
-        }
+        AccessError::Meta(_) => Refusal::Unavailable(format!("the cluster cannot store a new session: {error}")),
     }
 }

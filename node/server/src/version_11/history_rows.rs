@@ -1,7 +1,7 @@
-//! Attributes the history rows that were stored before cluster version 12, which have a name but no id.
+//! Attributes the history rows that were stored before release 0.3.0, which have a name but no id.
 //!
 //! Such a row belongs to the device that had its name at its time. [`Bearers`] tells that for the devices that have a
-//! life. A device that was retired at version 11 has none, unless it had moved, and is known only from its `retired`
+//! life. A device that was retired before 0.3.0 has none, unless it had moved, and is known only from its `retired`
 //! row. A move was stored as a `retired` row too.
 
 use std::ops::Range;
@@ -34,7 +34,7 @@ impl Owner {
     /// Returns `None` if `life` has no id. `bearers` are those of `name`, which is one of the names in `life`.
     pub(crate) fn of(life: &DeviceLife, name: &str, bearers: Option<&Bearers>) -> Option<Self> {
         let id = life.device_id()?;
-        // A name that was freed at version 11 no longer leads to the device that had left it.
+        // A name that was freed before 0.3.0 no longer leads to the device that had left it.
         let others = bearers.into_iter().flat_map(Bearers::lives).filter(|other| other.id != life.id);
         let times_us = Bearers::new(name, others.chain([life])).times_of(id);
         let latest_us = life.left_name_us(name).map_or(i64::MAX, |left_us| left_us.saturating_add(CLOCK_MARGIN_US));
@@ -126,7 +126,7 @@ impl History {
         Ok(retirements.filter_map(|row| Some((row.time_us, row.value.text()?.to_string()))).collect())
     }
 
-    /// Adds the kind and the time of retirement to the life of a device that was moved and then retired at version 11.
+    /// Adds the kind and the time of retirement to the life of a device that was moved and then retired before 0.3.0.
     /// Only history knows them. Other lives are left unchanged.
     pub(crate) async fn complete_life(&self, city: &City, life: &mut DeviceLife) -> Result<(), Status> {
         if life.kind.is_empty()

@@ -149,16 +149,14 @@ fn a_tally_ignores_the_order_but_detects_a_loss_masked_by_a_repeat() {
 }
 
 #[test]
-fn copies_share_the_shard_of_their_district_and_need_a_cluster_that_isolates_them() {
+fn copies_share_the_shard_of_their_district() {
     let status = v1::ClusterStatus {
         shards: (0..3).map(|shard| v1::ShardStatus { shard, ..Default::default() }).collect(),
         districts: vec![v1::DistrictStatus { name: "districts/a".to_owned(), shard: 2 }],
         district_devices_max: 20_000,
-        cluster_version: 11,
         ..Default::default()
     };
     let shards = choose_shards(&status, ["a", "b", "c", "d"].map(str::to_owned).to_vec()).unwrap();
     assert_eq!(Vec::from_iter(shards.into_values()), [2, 1, 2, 1]);
     assert_eq!(district_capacity(&status).unwrap(), 14_000);
-    assert!(district_capacity(&v1::ClusterStatus { cluster_version: 10, ..status }).is_err());
 }

@@ -5,7 +5,7 @@ use parquet::file::metadata::KeyValue;
 const COMMITTED_US: &str = "kvarter.committed_us";
 const FIRST_COMMITTED_US: &str = "kvarter.first_committed_us";
 /// The footer key that marks a history file whose readings have expired. Files that still have hourly or daily
-/// summaries of devices carry it too, since releases at cluster version 10 know no other marker.
+/// summaries of devices carry it too.
 const SUMS: &str = "kvarter.sums";
 const SUMMARIES: &str = "kvarter.summaries";
 const REVISION: &str = "kvarter.revision";
@@ -43,7 +43,7 @@ pub struct Footer {
     /// The [`Summaries::revision`](crate::Summaries::revision) of the settings under which the file's summaries were
     /// made.
     pub(crate) revision: u64,
-    /// Whether the file's summaries state the time that they cover, as they do from cluster version 12.
+    /// Whether the file's summaries state the time that they cover. Those of release 0.2.0 do not.
     pub(crate) has_spans: bool,
 }
 

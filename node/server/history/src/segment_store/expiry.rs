@@ -75,19 +75,6 @@ impl SegmentStore {
         Ok(ended_early)
     }
 
-    /// Deletes the oldest files that exceed `bounds` and keeps nothing of them, as programs before cluster version 10
-    /// do. Returns how many files were deleted early because of the size limit. The store must have no files with the
-    /// daily sums of services.
-    pub fn prune_without_sums(&mut self, bounds: Bounds) -> Result<usize, HistoryError> {
-        let oldest_us = self.oldest_kept_us(bounds.confirmed_us, bounds.age);
-        let mut ended_early = 0;
-        while self.segments.len() > 1 && (self.bytes() > bounds.bytes || self.committed_us(0, bounds) < oldest_us) {
-            ended_early += usize::from(self.committed_us(0, bounds) >= oldest_us);
-            self.delete_oldest()?;
-        }
-        Ok(ended_early)
-    }
-
     fn oldest_kept_us(&self, confirmed_us: i64, age: Duration) -> i64 {
         let newest_us = self.segments.last().map_or(0, |segment| segment.footer.committed_us);
         before(newest_us.min(confirmed_us), age)
@@ -141,10 +128,10 @@ impl SegmentStore {
         let older_us = self.segments[..index].iter().nth_back(1).map_or(i64::MIN, |older| older.footer.committed_us);
         let can_take = |earlier: &Segment| earlier.can_take(&self.segments[index], committed_us, older_us);
         let is_joined = detail == Detail::Sums && self.segments[..index].last().is_some_and(can_take);
-        let Summaries { revision, have_spans: has_spans, .. } = sums.summaries;
+        let revision = sums.summaries.revision;
         let merge = Merge {
             sources: self.segments[index - usize::from(is_joined)..=index].to_vec(),
-            footer: Footer { committed_us, first_committed_us: None, detail, revision, has_spans },
+            footer: Footer { committed_us, first_committed_us: None, detail, revision, has_spans: true },
             is_reduction: true,
         };
         let content = merge.content(self, sums);

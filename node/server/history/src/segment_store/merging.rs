@@ -17,7 +17,6 @@ use crate::neighbours::{NamedReadings, Neighbours};
 use crate::ranges::{Entries, name, overlap};
 use crate::reduction::Reduction;
 use crate::row::Row;
-use crate::summaries::Summaries;
 use crate::sums::Sums;
 use crate::version_11;
 
@@ -60,20 +59,20 @@ impl SegmentStore {
     /// drops the summaries that the current settings no longer keep. If there is no such file, the merge adds spans to a
     /// file that lacks them.
     pub fn next_revision(&self, sums: Sums<'_>) -> Option<Merge> {
-        let Summaries { revision, have_spans: has_spans, .. } = sums.summaries;
+        let revision = sums.summaries.revision;
         let is_outdated = |segment: &&Segment| segment.footer.has_summaries() && segment.footer.revision < revision;
         let Some(outdated) = self.segments.iter().find(is_outdated) else {
-            let old = self.segments.iter().find(|segment| has_spans && segment.footer.lacks_spans())?;
+            let old = self.segments.iter().find(|segment| segment.footer.lacks_spans())?;
             return Some(Merge {
                 sources: vec![old.clone()],
-                footer: Footer { has_spans, ..old.footer },
+                footer: Footer { has_spans: true, ..old.footer },
                 is_reduction: false,
             });
         };
         let detail = if sums.summaries.are_kept { outdated.footer.detail } else { Detail::Sums };
         Some(Merge {
             sources: vec![outdated.clone()],
-            footer: Footer { detail, revision, has_spans, ..outdated.footer },
+            footer: Footer { detail, revision, has_spans: true, ..outdated.footer },
             is_reduction: true,
         })
     }
@@ -92,8 +91,7 @@ impl SegmentStore {
             {
                 let first_committed_us = first.footer.first_committed_us.or(Some(first.footer.committed_us));
                 let revision = sources.iter().map(|source| source.footer.revision).min().unwrap_or(0);
-                let has_spans = !is_readings && sums.summaries.have_spans;
-                let footer = Footer { first_committed_us, revision, has_spans, ..last.footer };
+                let footer = Footer { first_committed_us, revision, has_spans: !is_readings, ..last.footer };
                 return Some(Merge { sources: sources.to_vec(), footer, is_reduction: !is_readings });
             }
         }
@@ -190,11 +188,7 @@ impl Merge {
                 if self.is_reduction {
                     let details = self.sources.iter().map(|source| source.footer.detail);
                     let sources: Vec<_> = details.zip(of_files.iter().map(Vec::as_slice)).collect();
-                    let mut kept = reduction.keep(series, &sources);
-                    if !self.footer.has_spans {
-                        version_11::remove_spans(&mut kept);
-                    }
-                    return writer.push(series, &kept);
+                    return writer.push(series, &reduction.keep(series, &sources));
                 }
                 let mut rows: Vec<_> = of_files.iter_mut().flat_map(|rows| rows.drain(..)).collect();
                 rows.sort_by_key(|row| row.time_us);

@@ -325,16 +325,6 @@ fn history_does_not_begin_with_the_rows_of_a_service_that_has_no_time_yet() {
 }
 
 #[test]
-fn files_can_expire_without_leaving_sums() {
-    let (dir, mut store) = store_with(0..5, 1);
-    let bounds = Bounds { confirmed_us: i64::MAX, age: Duration::from_hours(2), bytes: u64::MAX };
-    assert_eq!(store.prune_without_sums(bounds).unwrap(), 0);
-    assert_eq!((store.begins_us(), store.expired_us()), (Some(2 * HOUR_US), None));
-    assert_eq!(store.prune_without_sums(Bounds { bytes: 1, ..bounds }).unwrap(), 2);
-    assert_eq!(std::fs::read_dir(dir.path()).unwrap().count(), 1, "the newest stays");
-}
-
-#[test]
 fn a_file_dated_in_the_future_neither_expires_older_files_nor_retains_later_ones() {
     let (_dir, mut store) = store_with(0..2, 1);
     let mut future = hour(2, 1);

@@ -85,11 +85,11 @@ impl Cuts {
         }
     }
 
-    /// Cuts around the pieces of another file or import. If `may_hide` is set, those that `own` includes are ignored.
-    pub(super) fn around_others(&mut self, own: &[Piece<'_>], others: &[Piece<'_>], may_hide: bool) {
+    /// Cuts around the pieces of another file or import. Those that `own` includes are ignored.
+    pub(super) fn around_others(&mut self, own: &[Piece<'_>], others: &[Piece<'_>]) {
         for other in others {
             let nearest = own.get(own.partition_point(|piece| piece.last_us < other.first_us));
-            if !(may_hide && nearest.is_some_and(|piece| piece.includes(*other))) {
+            if !nearest.is_some_and(|piece| piece.includes(*other)) {
                 self.around(*other);
             }
         }

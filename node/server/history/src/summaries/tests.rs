@@ -35,7 +35,6 @@ const KEPT: Sums<'static> = Sums {
     day_of: &|time_us| (time_us + OFFSET_US).div_euclid(DAY_US),
     summaries: Summaries {
         are_kept: true,
-        have_spans: true,
         registration: &|device| (device == METER.device).then(|| ("meter".to_owned(), 0)),
         measured: &|kind, series| {
             let lasting = Lasting { aggregation: aggregation(series.attribute), range: 0.0..=1e9 };

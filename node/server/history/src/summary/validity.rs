@@ -30,7 +30,7 @@ impl Validity {
     /// Returns the time at which the value of `reading` becomes stale, or `i64::MAX` if it never does.
     pub(crate) fn end_us(self, reading: &Row) -> i64 {
         let Self::UntilStale { age_us } = self else { return i64::MAX };
-        // A stored mean stands for all readings of its summary. Those of cluster version 11 do not state their end.
+        // A stored mean stands for all readings of its summary. Those of release 0.2.0 do not state their end.
         let observed_us = match reading.role() {
             Role::Mean(_) => reading.covers_until_us().unwrap_or(reading.time_us.saturating_add(SPAN_MAX_US)),
             _ => reading.time_us,

@@ -170,7 +170,6 @@ test("an operator of one district who reads all has controls only there", async 
 test("an engineer sets properties and services, but does not steer", async () => {
   const page = await openAs("engineer", "/devices?district=south&name=fan", "engineer --district north");
   await page.getByText("Your roles do not include the district “south”").waitFor();
-  // The button for a binding appears only when the page has read the cluster's version.
   assert.deepEqual(await controlsOf(page, "north/fan", "Bind to a connector"), ["Change the title", "Rename or move", "Set Size", "Set Neighbour", "Set Limit", "Bind to a connector", "Exchange sensor", "Adjust the interval", "Set a delay", "Set silent hours"]);
   await page.getByRole("button", { name: "Set Limit" }).click();
   await page.locator("form").getByLabel("Set Limit").fill("7");

@@ -22,7 +22,7 @@ const kept = computed(() => ({ grammar: grammar.value, answers: /** @type {Map<s
 /** @type {Answer[]} */
 const waiting = [];
 
-/** If the call fails, as at a node of an earlier release, the texts stay English for now. @param {Answer[]} batch */
+/** If the call fails, the texts stay English for now. @param {Answer[]} batch */
 async function ask(batch) {
   const { texts } = await read("KindService/RecogniseTexts", { texts: batch.map(({ text }) => text) }).catch(() => ({}));
   for (const [index, answer] of batch.entries()) {

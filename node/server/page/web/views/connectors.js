@@ -1,6 +1,6 @@
 // Connectors: whether each runs, what it has brought in, which files it has got, and which messages it has refused.
 import { tick } from "../city.js";
-import { CONNECTORS_MAX, KIND, useConnectors, useHasBindings } from "../connectors.js";
+import { CONNECTORS_MAX, KIND, useConnectors } from "../connectors.js";
 import { labelOf, rowsOf } from "../content.js";
 import { Detail, Heading, ReadStatus, attributeOf, isDeviceKind, kinds, withCode } from "../parts.js";
 import { Figure } from "../parts/figures.js";
@@ -106,14 +106,13 @@ function Connector({ twin, offers }) {
 export function ConnectorsView() {
   const { data, error } = useConnectors();
   const twins = data?.twins ?? [];
-  const hasBindings = useHasBindings();
-  const sensors = useStatedSensors(hasBindings ? twins : []);
+  const sensors = useStatedSensors(twins);
   return html`<section class="page">
     <div><${Heading}>${t("view-connectors")}<//><p class="quiet">${t("connectors-hint")}</p></div>
     <${ReadStatus} error=${error ?? sensors.error} />
     ${data && twins.length === 0 && html`<${Card}><${Empty} icon="database" title=${t("connectors-none")}>${withCode(t("connectors-how-to-start"))}<//><//>`}
     <div class="cards top-aligned">${twins.slice(0, CONNECTORS_MAX).map((twin) => html`
-      <${Connector} key=${twin.device.name} twin=${twin} offers=${hasBindings && html`<${Offers} twin=${twin} stated=${sensors.data} />`} />`)}
+      <${Connector} key=${twin.device.name} twin=${twin} offers=${html`<${Offers} twin=${twin} stated=${sensors.data} />`} />`)}
     </div>
     ${twins.length > CONNECTORS_MAX && html`<p class="quiet">${t("only-first", { count: CONNECTORS_MAX })}</p>`}
   </section>`;

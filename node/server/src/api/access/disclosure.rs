@@ -12,18 +12,12 @@ use tonic::Status;
 use super::conversion::binding_to_public;
 use super::erasure;
 use crate::api::caller::Caller;
-use crate::api::status;
 use crate::audit::Outcome;
 
 pub(super) async fn disclose(caller: &Caller, request: DisclosePersonalDataRequest) -> Result<Disclosure, Status> {
     let text = plain_name(&caller.access().policy(), request.text);
     let search = message::EraseValues { text, dry_run: true, with_texts: true, ..Default::default() };
     let found = erasure::carry_out(caller, &search).await?;
-    if !found.searched_all_texts {
-        return Err(status::limit(
-            "a node of release 0.2.0 or earlier leads a shard, and cannot show values: upgrade it",
-        ));
-    }
     audit(caller, &found);
     let login = login(&caller.access().policy(), &found.pseudonym);
     Ok(Disclosure { found: Some(found), ..login })

@@ -71,7 +71,6 @@ async fn erase_in(
     erasure: &mut Erasure,
 ) -> Result<(), Status> {
     let mut erased = caller.ask(shard, request.clone()).await?;
-    erasure.searched_all_texts &= erased.has_searched_all_texts;
     erasure.mention_count += erased.mention_count;
     name(&erased.mentions, &mut erasure.mentions);
     loop {

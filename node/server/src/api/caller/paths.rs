@@ -10,7 +10,6 @@ use std::sync::Arc;
 use futures::StreamExt as _;
 use futures::stream::{self, BoxStream};
 use kvarter_access::{Permission, Role};
-use kvarter_actors::version::{DEVICE_IDS_VERSION, DEVICE_MOVES_VERSION};
 use kvarter_actors::{Bearers, City, message};
 use kvarter_api::v1::{ClusterStatus, ConnectRequest, ConnectResponse, FeedMessage, MapUpdate, SubscribeRequest};
 use kvarter_cluster::ShardId;
@@ -52,9 +51,6 @@ impl Caller {
 
     /// Returns the full names of the registered devices with these `ids`, as far as the caller may read them.
     pub(crate) async fn registered_names(&self, ids: BTreeSet<DeviceId>) -> Result<Vec<String>, Status> {
-        if !self.catalog().knows(DEVICE_IDS_VERSION) {
-            return Ok(Vec::new());
-        }
         let found = self.node.city.lives(ids, None, own_context()).await;
         let mut lives = found.map_err(|failure| status::of_failure(&failure))?;
         lives.retain(|_, life| !life.is_retired && self.rights().allows(Permission::Read, life.access_target()));
@@ -65,9 +61,6 @@ impl Caller {
     /// the caller's rights. Use the records only to find twins, and then read those twins as the caller.
     pub(crate) async fn name_records(&self, names: BTreeSet<String>) -> Result<Vec<message::NameRecord>, Status> {
         let mut records = Vec::new();
-        if !self.catalog().knows(DEVICE_MOVES_VERSION) {
-            return Ok(records);
-        }
         for (shard, names) in self.node.city.names_by_shard(names) {
             for batch in names.chunks(NAMES_MAX) {
                 let read = message::ReadNames { names: batch.to_vec(), ..Default::default() };
@@ -84,17 +77,13 @@ impl Caller {
         caller
     }
 
-    /// Returns the devices that have or had each of `names`. Needs cluster version 12. Danger: this ignores the caller's
-    /// rights.
+    /// Returns the devices that have or had each of `names`. Danger: this ignores the caller's rights.
     pub(crate) async fn bearers(&self, names: BTreeSet<String>) -> Result<BTreeMap<String, Bearers>, Status> {
         self.node.city.bearers(names, None, own_context()).await.map_err(|failure| status::of_failure(&failure))
     }
 
     /// Returns the shards that may hold twins that have moved away from `district`, sorted by id.
     pub(crate) async fn shards_reached_from(&self, district: &str) -> Result<Vec<ShardId>, Status> {
-        if !self.catalog().knows(DEVICE_MOVES_VERSION) {
-            return Ok(Vec::new());
-        }
         let mut shards = BTreeSet::new();
         let mut seen = BTreeSet::from([district.to_owned()]);
         let mut open = vec![district.to_owned()];

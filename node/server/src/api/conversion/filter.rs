@@ -1,7 +1,6 @@
 //! Converts the filters of twin listings. They are checked against the catalog here, so that a mistyped name is an
 //! error instead of matching nothing.
 
-use kvarter_actors::version::{AVAILABILITY_VERSION, BINDINGS_VERSION};
 use kvarter_actors::{Attribute, Catalog, ValueError, ValueRef, ValueType, check_labels, message};
 use kvarter_api::v1;
 use kvarter_api::v1::twin_filter::Area;
@@ -23,9 +22,6 @@ pub(crate) fn from_public(
     field: &str,
 ) -> Result<Option<message::TwinFilter>, Status> {
     let Some(filter) = filter.filter(|filter| *filter != v1::TwinFilter::default()) else { return Ok(None) };
-    if (filter.out_of_service || filter.outranked_schedule) && !catalog.knows(AVAILABILITY_VERSION) {
-        return Err(status::limit(catalog.refusal("this filter", AVAILABILITY_VERSION)));
-    }
     status::check_count(&format!("{field}.where"), filter.r#where.len(), CONDITIONS_MAX, "conditions")?;
     let conditions =
         filter.r#where.into_iter().enumerate().map(|(place, condition)| {
@@ -44,9 +40,6 @@ pub(crate) fn from_public(
     };
     let connector = match filter.connector.as_str() {
         "" => String::new(),
-        _ if !catalog.knows(BINDINGS_VERSION) => {
-            return Err(status::limit(catalog.refusal("this filter", BINDINGS_VERSION)));
-        }
         connector => name::parse_device(connector, &format!("{field}.connector"))?.short(),
     };
     let v1::TwinFilter { labels, search, route_gateway, out_of_service, outranked_schedule, .. } = filter;

@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::version::PROGRAMS_VERSION;
 use kvarter_actors::{Catalog, ValueType, failed_step, message};
 use kvarter_api::v1::{
     Device, DeviceAttributes, DeviceReason, DeviceValues, InputTwin, IssueCommandRequest, Position, ServiceInputs,
@@ -65,11 +64,8 @@ pub fn step_from_public(
         return Err(status::invalid("holder", format!("must be one line of at most {HOLDER_BYTES_MAX} bytes")));
     }
     if !request.failure.is_empty() {
-        if holder.is_empty() || !catalog.knows(PROGRAMS_VERSION) {
-            return Err(status::invalid(
-                "failure",
-                format!("needs a `holder`, and cluster version {PROGRAMS_VERSION}"),
-            ));
+        if holder.is_empty() {
+            return Err(status::invalid("failure", "needs a `holder`"));
         }
         return Ok(message::StepService {
             holder,

@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Permission, Rights, Target};
-use kvarter_actors::{check_labels, message};
+use kvarter_actors::check_labels;
 use kvarter_api::v1::FeedFilter;
 use kvarter_conventions::district_of_short;
 use tonic::Status;
@@ -46,13 +46,6 @@ impl Filter {
     /// Returns the districts that the filter selects. If there are none, all districts pass.
     pub(crate) fn districts(&self) -> impl Iterator<Item = &str> {
         self.districts.iter().map(String::as_str)
-    }
-
-    /// Returns a `TwinFilter` that matches the labels that the subscriber has asked for, or `None` if it has asked for
-    /// none.
-    pub(crate) fn of_labels(&self) -> Option<message::TwinFilter> {
-        let labels = self.labels.clone();
-        (!labels.is_empty()).then(|| message::TwinFilter { labels, ..message::TwinFilter::default() })
     }
 
     /// Whether the subscriber's rights are limited to a scope, so that the labels of a device or alarm can decide what

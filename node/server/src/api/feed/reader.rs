@@ -226,9 +226,6 @@ impl<'a> Reader<'a> {
             // A subscriber with a limited scope needs a consistent read: stale labels could reveal a device that has
             // left its scope.
             consistency: (may_be_stale && !self.filter.is_scoped()).then_some(stale),
-            // Send the label filter too. It makes the request require a cluster version in which all nodes report
-            // labels, so that no older node answers without them.
-            filter: self.filter.of_labels().map(Box::new),
             ..message::ListTwins::default()
         };
         Ok(self.ask(list).await?.twins)

@@ -25,7 +25,7 @@ use tokio::sync::{mpsc, watch};
 use tokio::time::{Instant, sleep_until};
 use tonic::{Status, Streaming};
 
-use self::checks::{has_bindings, refresh_at};
+use self::checks::refresh_at;
 use self::end::{End, close};
 use super::backlog::Backlog;
 use super::batch_spans::BatchSpans;
@@ -73,8 +73,6 @@ pub(crate) struct Connection {
     hint_at: Instant,
     /// When the shards should next be notified that the stream still exists.
     refresh_at: Instant,
-    /// Whether the cluster had bindings at the last check.
-    has_bindings: bool,
     /// When to check next whether this node can still serve the stream.
     check_at: Instant,
     partition_check: GatewayPartitionCheck,
@@ -99,7 +97,6 @@ impl Connection {
             mailbox: Some(city.open_mailbox(ticket.id.0)),
             meta: city.cluster().meta_changes(),
             refresh_at: refresh_at(&city),
-            has_bindings: has_bindings(&city),
             city,
             ticket,
             context,

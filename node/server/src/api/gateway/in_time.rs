@@ -6,7 +6,7 @@ use std::future::ready;
 use std::sync::Arc;
 
 use futures::StreamExt;
-use kvarter_api::v1::{ConnectResponse, DesiredAttribute, Priority, connect_response::Message};
+use kvarter_api::v1::{ConnectResponse, DesiredAttribute, connect_response::Message};
 use kvarter_cluster::Clock;
 use tonic::Status;
 
@@ -46,11 +46,6 @@ fn has_passed(time: Option<prost_types::Timestamp>, now: prost_types::Timestamp)
 /// They are not turned into hand-back notices (releases) here, since they may have been renewed. The shard itself
 /// delivers the renewal, the next value or the release.
 fn remove_ended(attributes: &mut Vec<DesiredAttribute>, now: prost_types::Timestamp) {
-    for attribute in attributes.iter_mut().filter(|attribute| has_passed(attribute.until_time, now)) {
-        // A leader that runs an older version sends no priorities. It marks a hand-back to local control (a release)
-        // only by an end time in the past.
-        attribute.released |= attribute.priority() == Priority::Unspecified;
-    }
     attributes.retain(|attribute| attribute.released || !has_passed(attribute.until_time, now));
 }
 
@@ -59,7 +54,7 @@ mod tests {
     use std::sync::atomic::{AtomicI64, Ordering};
 
     use futures::stream;
-    use kvarter_api::v1::{CommandDelivery, DesiredState};
+    use kvarter_api::v1::{CommandDelivery, DesiredState, Priority};
     use kvarter_cluster::Timestamp;
 
     use super::*;
@@ -121,12 +116,5 @@ mod tests {
         ];
         let expected = [desired(vec![lasting, endless], Some(NOW_US)), desired(vec![release(1, NOW_US)], Some(NOW_US))];
         assert_eq!(read(sent).await, expected);
-    }
-
-    #[tokio::test]
-    async fn an_expired_value_from_a_leader_of_an_older_version_is_delivered_as_a_release() {
-        let lasting = value(2, Priority::Unspecified, Some(NOW_US + 1));
-        let sent = desired(vec![value(1, Priority::Unspecified, Some(1_000)), lasting.clone()], None);
-        assert_eq!(read(vec![sent]).await, [desired(vec![release(1, 1_000), lasting], Some(NOW_US))]);
     }
 }

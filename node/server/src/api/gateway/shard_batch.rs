@@ -26,8 +26,8 @@ use crate::api::conversion::value;
 /// [`JOINED_BYTES_MAX`].
 pub(crate) const BATCH_BYTES_FULL: usize = 512 * 1024;
 
-/// Maximum size of a shard batch that joins several client batches. Leaders that support at most cluster version 8
-/// refuse anything larger. A single client batch cannot be split, so it may still exceed this size.
+/// Maximum size of a shard batch that joins several client batches. A single client batch cannot be split, so it
+/// may still exceed this size.
 const JOINED_BYTES_MAX: usize = 1_200 * 1024;
 
 const _: () = assert!(

@@ -19,7 +19,7 @@ use crate::api::status;
 
 /// Maximum number of points per attribute in one time slice.
 const SLICE_POINTS_MAX: usize = 1_000;
-/// In the answer of a replica of release 0.2.0, a value is stale once it is older than this many reporting intervals.
+/// If a replica does not state when a value is stale, it is so after this many reporting intervals.
 const INTERVALS: i64 = 3;
 
 pub(super) struct DeviceReader<'a> {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_access::Permission;
 use kvarter_actors::message::{Consistency, Departure, DeviceLife, Failure};
-use kvarter_actors::version::{DEVICE_IDS_VERSION, SAFE_DEFAULTS_VERSION, SUMMARIES_VERSION};
+use kvarter_actors::version::SAFE_DEFAULTS_VERSION;
 use kvarter_actors::{Bearers, City};
 use kvarter_api::v1::{self, UpdateSummaryPolicyRequest};
 use kvarter_conventions::{DeviceId, DeviceName};
@@ -16,11 +16,10 @@ use crate::api::call_context::own_context;
 use crate::api::caller::Caller;
 use crate::api::{name, status};
 use crate::history::{Choice, History, SELECTED_MAX, SummaryPolicy};
-use crate::version_11::summary_policy as version_11;
 
 /// Timeout for looking up the names of the listed devices. It lets callers read the policy even while a shard does not
 /// answer.
-pub(crate) const NAMES_TIMEOUT: Duration = Duration::from_secs(2);
+const NAMES_TIMEOUT: Duration = Duration::from_secs(2);
 
 pub(super) async fn get(caller: &Caller, history: &History) -> Result<v1::SummaryPolicy, Status> {
     let city = caller.whole_city(&[Permission::Read])?;
@@ -39,25 +38,23 @@ pub(super) async fn update(
     let mut remove = Requested::parse(&request.remove, "remove")?;
 
     let meta = city.cluster().read_meta().await.map_err(|error| status::of_meta_error(&error))?;
-    if meta.version() < SUMMARIES_VERSION {
-        return Err(status::not_leader("some nodes run a version without summaries, or the upgrade is held"));
-    }
     let mut policy = SummaryPolicy::of(&meta);
-    if meta.version() >= DEVICE_IDS_VERSION {
-        policy.ensure_ids(city).await?;
-        let catalog = caller.catalog();
-        let to_add = |life: DeviceLife| {
-            let needs_selection = catalog.kind(&life.kind).is_none_or(|kind| kind.is_personal_device(&life.labels));
-            (life, if needs_selection { Choice::Selected } else { Choice::ByKind })
-        };
-        let mut choices: Vec<_> = add.take_lives(city).await?.into_iter().map(to_add).collect();
-        choices.extend(remove.take_lives(city).await?.into_iter().map(|life| (life, Choice::Excluded)));
-        policy.choose(&choices);
-    }
+    policy.ensure_ids(city, None).await.map_err(|failure| status::of_failure(&failure))?;
+    let catalog = caller.catalog();
+    let to_add = |life: DeviceLife| {
+        let needs_selection = catalog.kind(&life.kind).is_none_or(|kind| kind.is_personal_device(&life.labels));
+        (life, if needs_selection { Choice::Selected } else { Choice::ByKind })
+    };
+    let mut choices: Vec<_> = add.take_lives(city).await?.into_iter().map(to_add).collect();
+    choices.extend(remove.take_lives(city).await?.into_iter().map(|life| (life, Choice::Excluded)));
+    policy.choose(&choices);
     if let Some(id) = add.ids.iter().chain(&remove.ids).next() {
         return Err(status::not_found(format!("no device has the id `{id}`")));
     }
-    version_11::choose(caller, &mut policy, add.names, remove.names).await?;
+    if let Some(name) = add.names.first() {
+        return Err(status::no_device(name));
+    }
+    policy.exclude_names(&remove.names);
     if let Some(enabled) = request.enabled {
         policy.switch(!enabled);
     }
@@ -119,12 +116,13 @@ impl Requested {
 #[derive(Default)]
 struct Listed {
     lives: BTreeMap<DeviceId, DeviceLife>,
-    /// The bearers of the last names of retired devices, and of the names that version 11 has listed.
+    /// The bearers of the last names of retired devices, and of the names that the policy lists.
     bearers: BTreeMap<String, Bearers>,
 }
 
 impl Listed {
-    async fn read(city: &City, policy: &SummaryPolicy, consistency: Option<Consistency>) -> Result<Self, Failure> {
+    async fn read(city: &City, policy: &mut SummaryPolicy, consistency: Option<Consistency>) -> Result<Self, Failure> {
+        policy.ensure_ids(city, consistency).await?;
         let ids = policy.selected.iter().chain(&policy.excluded).copied().filter_map(DeviceId::from_message);
         let lives = city.lives(ids.collect(), consistency, own_context()).await?;
         let mut names = policy.listed_names();
@@ -151,16 +149,10 @@ impl Listed {
 
 /// Returns the selected and the excluded devices. Without an answer from their shards, they are given by id.
 /// A caller whose role omits devices about people gets only those that it may read.
-async fn listed_devices(caller: &Caller, city: &City, policy: &SummaryPolicy) -> [Vec<String>; 2] {
-    if !policy.has_ids {
-        return [
-            version_11::without_former_names(caller, &policy.selected_names).await,
-            version_11::without_former_names(caller, &policy.excluded_names).await,
-        ];
-    }
+async fn listed_devices(caller: &Caller, city: &City, mut policy: SummaryPolicy) -> [Vec<String>; 2] {
     let mut listed = Listed::default();
     for consistency in [None, Some(Consistency { staleness_max_ms: u32::MAX })] {
-        if let Ok(Ok(read)) = timeout(NAMES_TIMEOUT, Listed::read(city, policy, consistency)).await {
+        if let Ok(Ok(read)) = timeout(NAMES_TIMEOUT, Listed::read(city, &mut policy, consistency)).await {
             listed = read;
             break;
         }
@@ -180,7 +172,7 @@ async fn listed_devices(caller: &Caller, city: &City, policy: &SummaryPolicy) ->
 }
 
 async fn to_public(caller: &Caller, city: &City, policy: &SummaryPolicy, history: &History) -> v1::SummaryPolicy {
-    let [devices, removed_devices] = Box::pin(listed_devices(caller, city, policy)).await;
+    let [devices, removed_devices] = Box::pin(listed_devices(caller, city, policy.clone())).await;
     let settings = history.settings();
     let disk = *city.cluster().disk().borrow();
     v1::SummaryPolicy {

@@ -1,11 +1,10 @@
-//! Lists the things that a device move affects, but does not itself update: alarms, gateways, pumping stations,
+//! Lists the things that a device move affects, but does not itself update: gateways, pumping stations,
 //! playbooks for incidents, trials of services, services, data sets, owners of alarms, prices and roles.
 //! This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Binding, Permission, Rights};
-use kvarter_actors::version::DEVICE_IDS_VERSION;
 use kvarter_actors::{CITY, Class, Definition, DesiredValue, Kind, Mode, STATION_DISTANCE_MAX_M, message};
 use kvarter_api::v1::{Effect, EffectType};
 use kvarter_control::kinds::data_set;
@@ -13,7 +12,6 @@ use kvarter_control::playbook::Setting;
 use kvarter_control::{DistrictPrice, Kind as _, Reach, kinds, resolve};
 use kvarter_conventions::{InDistrict as _, KNOWN_AS_LABEL, Point, district_of_short};
 use kvarter_records::routing::{Selection, Wants};
-use kvarter_records::rows::{self, alarm::Members};
 use kvarter_schedule::rota::{DutyPlan, RECORD_PREFIX};
 use kvarter_trial::TrialPlan;
 
@@ -25,18 +23,15 @@ pub(super) fn add(situation: &Situation<'_>, effects: &mut Effects) {
     let survey = situation.survey;
     let mut movers: Vec<_> = situation.movers.values().filter(|mover| !mover.has_moved()).copied().collect();
     let built_in = kvarter_services::all();
-    add_gateways(situation, &movers, effects);
-    movers.retain(|mover| !situation.is_renamed_in_place(mover));
+    add_gateways(&movers, effects);
+    movers.retain(Mover::leaves_district);
     add_ended_holds(survey, &movers, effects);
-    if !survey.catalog.knows(DEVICE_IDS_VERSION) {
-        add_alarms(survey, &movers, effects);
-    }
     add_stations(situation, effects);
     add_playbooks(survey, &movers, effects);
     add_trials(survey, &built_in, &movers, effects);
     add_services(survey, &built_in, &movers, effects);
 
-    let crossing: Vec<_> = movers.into_iter().filter(|mover| mover.to.is_some() && mover.leaves_district()).collect();
+    let crossing: Vec<_> = movers.into_iter().filter(|mover| mover.to.is_some()).collect();
     add_data_sets(survey, &crossing, effects);
     add_owners(survey, &crossing, effects);
     add_prices(situation, &crossing, effects);
@@ -61,26 +56,7 @@ fn add_ended_holds(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects)
     }
 }
 
-/// Reports the alarms that are raised again, as they are before cluster version 12.
-fn add_alarms(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
-    let mut rules_by_device = BTreeMap::<String, BTreeSet<&str>>::new();
-    for alarm in survey.of_kind(kinds::Alarm::NAME) {
-        let Some(rule) = survey.setting(alarm, kinds::alarm::RULE.key.name) else { continue };
-        let members = survey.setting(alarm, kinds::alarm::MEMBERS.key.name).unwrap_or_default();
-        let members = rows::of_list::<Members>(&members.into(), None);
-        let source = survey.setting(alarm, kinds::alarm::ALERT_SOURCE.key.name).map(str::to_owned);
-        for device in members.into_iter().map(|row| row.member).chain(source) {
-            rules_by_device.entry(device).or_default().insert(rule);
-        }
-    }
-    for mover in movers.iter().filter(|mover| mover.to.is_some()) {
-        for rule in rules_by_device.get(mover.from).into_iter().flatten() {
-            effects.add(EffectType::Alarm, rule, &mover.twin.kind, mover.from);
-        }
-    }
-}
-
-fn add_gateways(situation: &Situation<'_>, movers: &[Mover<'_>], effects: &mut Effects) {
+fn add_gateways(movers: &[Mover<'_>], effects: &mut Effects) {
     for mover in movers.iter().filter(|mover| mover.to.is_some()) {
         if mover.twin.kind == kinds::Connector::NAME {
             if let Some(binding) = &mover.twin.binding {
@@ -88,7 +64,7 @@ fn add_gateways(situation: &Situation<'_>, movers: &[Mover<'_>], effects: &mut E
             }
         } else if let Some((gateway, detail)) = gateway_of(mover.twin) {
             // After a rename, the old name keeps working for gateways.
-            if !situation.is_renamed_in_place(mover) {
+            if mover.leaves_district() {
                 effects.add(EffectType::Gateway, gateway, detail, mover.from);
             }
         } else if !mover.twin.labels.contains_key(KNOWN_AS_LABEL) {
@@ -143,7 +119,7 @@ fn nearest_first<'t>(levels: &[&'t message::Twin], pump: &message::Twin) -> Vec<
 
 fn add_playbooks(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
     for playbook in survey.playbooks() {
-        for mover in movers.iter().filter(|mover| mover.leaves_district()) {
+        for mover in movers {
             let selects = |set: &Setting| {
                 let has_labels = set.labels.iter().all(|(key, value)| mover.twin.labels.get(key) == Some(value));
                 set.kind == mover.twin.kind && has_labels
@@ -155,14 +131,9 @@ fn add_playbooks(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
     }
 }
 
-/// Services and trials do not notice a rename of a device that has an id. Before cluster version 12, none has one.
-fn has_id(mover: &Mover<'_>) -> bool {
-    mover.twin.id != 0
-}
-
 /// Whether a service keeps what it has learnt about the device.
 fn follows(service: &Definition, mover: &Mover<'_>) -> bool {
-    service.follows_moves() && mover.to.is_some() && has_id(mover)
+    service.follows_moves() && mover.to.is_some()
 }
 
 fn add_trials(survey: &Survey, built_in: &[Definition], movers: &[Mover<'_>], effects: &mut Effects) {
@@ -206,7 +177,7 @@ fn add_services(survey: &Survey, built_in: &[Definition], movers: &[Mover<'_>], 
         for mover in movers.iter().filter(|mover| definition.runs_with.contains(&mover.twin.kind.as_str())) {
             let Some(to) = mover.to else { continue };
             let service = definition.twin_name(district_of_short(to));
-            if mover.leaves_district() && !follows(definition, mover) && !survey.twins.contains_key(&service) {
+            if !follows(definition, mover) && !survey.twins.contains_key(&service) {
                 effects.add(EffectType::ServiceStarts, &service, "", mover.from);
             }
         }
@@ -270,9 +241,6 @@ fn add_owners(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
 /// the tariffs of pumps are not counted.
 fn add_prices(situation: &Situation<'_>, movers: &[Mover<'_>], effects: &mut Effects) {
     let survey = situation.survey;
-    if !survey.catalog.knows(DEVICE_IDS_VERSION) {
-        return;
-    }
     let key = kinds::water_pump::TARIFF.key.name;
     let tariff_of = |pump: &message::Twin| {
         let written = survey.setting(pump, key).or(pump.labels.get(key).map(String::as_str))?;

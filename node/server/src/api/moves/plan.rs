@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Rights, Target};
 use kvarter_actors::message;
-use kvarter_actors::version::DEVICE_IDS_VERSION;
 use kvarter_control::{Kind as _, kinds};
 use kvarter_conventions::{district_of_short, last_part};
 
@@ -29,6 +28,7 @@ impl Mover<'_> {
         self.twin.name != self.from
     }
 
+    /// A twin that stays in its district is renamed in place: it gets only another name.
     pub(super) fn leaves_district(&self) -> bool {
         self.to.map(district_of_short) != Some(district_of_short(self.from))
     }
@@ -45,11 +45,6 @@ pub(super) struct Situation<'a> {
 }
 
 impl Situation<'_> {
-    /// Whether `mover` keeps its twin and gets only another name. Before cluster version 12, a rename is a move.
-    pub(super) fn is_renamed_in_place(&self, mover: &Mover<'_>) -> bool {
-        !mover.leaves_district() && self.survey.catalog.knows(DEVICE_IDS_VERSION)
-    }
-
     /// Whether `name` is a present, former or future name of a twin.
     pub(super) fn is_taken(&self, name: &str) -> bool {
         self.survey.twins.contains_key(name) || self.survey.links.contains_key(name) || self.arriving.contains_key(name)
@@ -117,7 +112,7 @@ impl Plan {
         let arriving = new_names.filter(|(to, _)| !survey.twins.contains_key(*to)).collect();
         let movers = movers.iter().map(|mover| (mover.from, *mover)).collect();
         let situation = Situation { survey, movers, arriving, rights };
-        let is_in_place = situation.movers.values().all(|mover| situation.is_renamed_in_place(mover));
+        let is_in_place = situation.movers.values().all(|mover| !mover.leaves_district());
         let mut plan = Self { is_in_place, ..Self::default() };
         references::plan(&situation, &mut plan);
         schedules::plan(&situation, &mut plan);

@@ -98,7 +98,7 @@ impl Run {
     ) -> Result<MoveDevicesResponse, Status> {
         check_effects(&std::mem::take(&mut self.plan.effects).into_sorted(), confirmed_hold_ids)?;
         let call_time = (self.begun.elapsed() * CALL_TIME_PER_PLANNING).max(CALL_TIME).min(caller.deadline() / 2);
-        caller.extend_summary_policy(&self.remaining).await?;
+        caller.await_summary_policy().await?;
         let audited = caller.audit().items();
         if self.plan.is_in_place && !self.remaining.is_empty() {
             return Box::pin(self.rename(caller, call_time, &audited)).await;

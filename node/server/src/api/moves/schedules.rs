@@ -180,7 +180,7 @@ impl<'a> Planner<'a> {
             let successor = self.first_selecting(&equals, &mover);
             self.successors.entry(mover.from).or_default().extend(successor.map(|successor| (index, successor)));
             let name = successor.map(|successor| self.after[successor].name.clone());
-            let is_unaffected = self.situation.is_renamed_in_place(&mover) && self.after[index] == *stored;
+            let is_unaffected = !mover.leaves_district() && self.after[index] == *stored;
             if !is_unaffected {
                 self.note_successor(stored, name.as_deref(), &mover);
             }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kvarter_access::{Binding, Permission, Scope};
-use kvarter_actors::version::DEVICE_IDS_VERSION;
 use kvarter_actors::{Attribute, CITY, Catalog, Class, Kind, ValueRef, message};
 use kvarter_api::v1::{BatchGetTwinsRequest, KindClass, TwinFilter};
 use kvarter_control::playbook::Playbook;
@@ -72,9 +71,6 @@ impl Survey {
             survey.list(caller, ALL_DISTRICTS, &kind, KindClass::Unspecified, None).await?;
         }
         if !new_names.is_empty() {
-            if !survey.catalog.knows(DEVICE_IDS_VERSION) {
-                survey.list(caller, ALL_DISTRICTS, kinds::Alarm::NAME, KindClass::Record, None).await?;
-            }
             // Published data sets are public, so every caller is warned of them. Withdrawn ones count as closed.
             let public =
                 caller.as_reader_of(Scope { kinds: vec![kinds::DataSet::NAME.to_owned()], ..Scope::default() });

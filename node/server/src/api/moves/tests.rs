@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kvarter_access::{Binding, Rights, Scope};
-use kvarter_actors::version::DEVICE_MOVES_VERSION;
 use kvarter_actors::{Catalog, ValueRef, message};
 use kvarter_api::v1::EffectType;
 use kvarter_control::kinds::schedule::Status;
@@ -234,7 +233,6 @@ fn the_twin_of_a_connector_is_reported_with_the_name_that_the_connector_keeps() 
 fn only_services_that_forget_a_device_are_reported() {
     let mut town = Town::with_lamps(&["a/lamp"]);
     town.add("a/bin", "waste_container", &[]);
-    town.0.twins.values_mut().zip(1..).for_each(|(twin, id)| twin.id = id);
     for service in ["a/lighting", "b/lighting", "a/bin-forecast", "city/waste"] {
         town.add(service, &service.split_once('/').unwrap().1.replace('-', "_"), &[]);
     }
@@ -296,18 +294,6 @@ fn the_plan_has_writes_that_revert_replaced_names() {
     assert_eq!(Vec::from_iter(plan.awaited), ["a/x"]);
     assert_eq!(plan.patches_undone[0].1.set[0].value, Some(ValueRef::Text("x").to_message()));
     assert_eq!(plan.schedules_undone[0].1.document.when, ["x.dimmingLevel > 1"]);
-}
-
-#[test]
-fn an_alarm_of_a_moving_device_is_reported_only_before_devices_have_ids() {
-    let mut town = Town::with_lamps(&["a/x", "a/y", "a/well-lit"]);
-    town.add("city/alarm-1", "alarm", &[("rule", "silent"), ("alertSource", "a/x"), ("members", r#"["a/y"]"#)]);
-    assert!(subjects(town.plan("a/x>b/x"), EffectType::Alarm).is_empty());
-    town.0.catalog = Arc::new(Catalog::built_in().at(DEVICE_MOVES_VERSION, 0));
-    for affected in ["a/x>b/x", "a/y>a/z"] {
-        assert_eq!(subjects(town.plan(affected), EffectType::Alarm), ["silent"]);
-    }
-    assert!(subjects(town.plan("a/x a/well-lit>a/z"), EffectType::Alarm).is_empty());
 }
 
 #[test]

@@ -6,7 +6,6 @@ use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD_NO_PAD;
 use kvarter_access::{ORDER_KIND, Target};
 use kvarter_actors::message::{self, FailureReason};
-use kvarter_actors::version::ORDERS_VERSION;
 use kvarter_actors::{CITY, City, Priority, ValueRef};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
@@ -45,9 +44,9 @@ impl Record {
 }
 
 impl Records {
-    /// Whether this node leads the shard that stores orders (bulk commands), and the cluster's version supports them.
+    /// Whether this node leads the shard that stores orders (bulk commands).
     pub(super) fn is_led_here(&self) -> bool {
-        route::led_shard(&self.0, CITY).is_some() && self.0.cluster().meta().version() >= ORDERS_VERSION
+        route::led_shard(&self.0, CITY).is_some()
     }
 
     pub(super) async fn read(&self, name: &DeviceName) -> Result<Option<Record>, Status> {
@@ -89,9 +88,6 @@ impl Records {
         labels: BTreeMap<String, String>,
         checkpoint: &Checkpoint,
     ) -> Result<Record, Status> {
-        if self.0.cluster().meta().version() < ORDERS_VERSION {
-            return Err(status::limit(self.0.catalog().borrow().refusal("orders", ORDERS_VERSION)));
-        }
         let shard = self.shard().await?;
         let record = message::DeviceRegistration {
             name: name.short(),

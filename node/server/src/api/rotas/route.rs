@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_actors::CITY;
-use kvarter_actors::version::SELECTIONS_VERSION;
 use kvarter_api::v1::{
     BatchGetTwinsRequest, ListRotasResponse, RouteAlarmRequest, RouteAlarmResponse, RoutedReceiver, Twin, Value,
 };
@@ -61,9 +60,6 @@ pub(super) async fn answer(
     listed: &ListRotasResponse,
     request: &RouteAlarmRequest,
 ) -> Result<RouteAlarmResponse, Status> {
-    if !caller.catalog().knows(SELECTIONS_VERSION) {
-        return Err(status::limit(caller.catalog().refusal("answers about who is told", SELECTIONS_VERSION)));
-    }
     let roster = Roster::new(listed);
     let inquiry = Inquiry { caller, now_s: caller.now_s(), interval_s: roster.interval_s() };
     let question = Box::pin(inquiry.question(request)).await?;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_actors::version::SELECTIONS_VERSION;
 use kvarter_api::v1::Rota;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{self, receiver};
@@ -26,9 +25,6 @@ pub(super) async fn settle(caller: &Caller, mut rota: Rota, old: &Selection) -> 
         return Ok(rota);
     }
     let catalog = caller.catalog();
-    if !catalog.knows(SELECTIONS_VERSION) {
-        return Err(status::limit(catalog.refusal("selections of rotas", SELECTIONS_VERSION)));
-    }
     new.check().map_err(refusal)?;
     let declared: BTreeMap<&str, &str> = catalog
         .kinds()

@@ -1,6 +1,5 @@
 //! Fills in a schedule's device kind and location, and finds the errors that would keep it from working.
 
-use kvarter_actors::version::TOWN_SETTINGS_VERSION;
 use kvarter_actors::{CITY, Catalog, TimeZone, check_may_schedule, message};
 use kvarter_api::v1::{self, ScheduleFinding, ScheduleFindingCode as Code};
 use kvarter_control::Time;
@@ -133,11 +132,7 @@ impl Check {
         if self.document.uses_sun() {
             self.document.at = self.place;
         }
-        // Earlier releases need the country in the document. Later ones follow the town's calendar as it changes.
         let holidays = catalog.calendar().or_of_time_zone(zone.iana_name());
-        if self.document.uses_holidays() && self.document.country.is_empty() && !catalog.knows(TOWN_SETTINGS_VERSION) {
-            holidays.country.map_or("", |country| country.code).clone_into(&mut self.document.country);
-        }
         let checked = if holidays.is_empty() { Times::require_country(&self.document) } else { Ok(()) };
         let times = match checked.and_then(|()| Times::read(&self.document, catalog.calendar())) {
             Ok(times) => times,

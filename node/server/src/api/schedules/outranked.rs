@@ -3,7 +3,6 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_actors::version::AVAILABILITY_VERSION;
 use kvarter_actors::{CITY, DesiredValue, message};
 use kvarter_api::v1::{StoredSchedule, TwinFilter};
 use kvarter_conventions::{DeviceName, district_of_short};
@@ -21,9 +20,6 @@ struct Overrides<'a> {
 /// Adds the current overrides to each of `schedules`. If a search fails, its schedules are only marked as incomplete,
 /// so that they can still be listed while a shard is unavailable.
 pub(super) async fn add(caller: &Caller, schedules: &mut [StoredSchedule]) {
-    if !caller.catalog().knows(AVAILABILITY_VERSION) {
-        return;
-    }
     let caller = caller.with_deadline(caller.deadline() / 4);
     let filter = TwinFilter { outranked_schedule: true, ..TwinFilter::default() };
     for (kind, district) in searches(schedules) {

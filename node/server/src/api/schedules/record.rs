@@ -1,6 +1,5 @@
 //! Reads and writes the record that stores a schedule. The shard checks each write again, with the caller's rights.
 
-use kvarter_actors::version::SCHEDULES_VERSION;
 use kvarter_actors::{TimeZone, message};
 use kvarter_api::v1::{self, RegistrationOutcome, ScheduleState, StoredSchedule};
 use kvarter_control::kinds::schedule::{DEVICES, DOCUMENT, PROBLEM, STATE, STATUS, State, Status as RecordStatus};
@@ -92,7 +91,7 @@ pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     match caller.catalog().kind(kinds::Schedule::NAME) {
         Some(kind) if kind.is_schedule() => Ok(kind.name.clone()),
         Some(_) => Err(status::limit("the town has a kind `schedule` of its own, which hides the built-in one")),
-        None => Err(status::limit(caller.catalog().refusal("schedules", SCHEDULES_VERSION))),
+        None => Err(status::not_leader("the built-in kind `schedule` is not stored yet: try again")),
     }
 }
 

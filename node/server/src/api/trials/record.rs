@@ -1,7 +1,6 @@
 //! Reads and writes the twin that stores a trial, which is an experiment that measures how much a service saves. The
 //! shard checks each write again, with the caller's rights.
 
-use kvarter_actors::version::TRIALS_VERSION;
 use kvarter_actors::{TimeZone, message};
 use kvarter_api::v1::RegistrationOutcome;
 use kvarter_control::kinds::trial::{PLAN, STATUS, Status as RecordStatus};
@@ -102,7 +101,7 @@ pub(super) fn kind(caller: &Caller) -> Result<String, Status> {
     match caller.catalog().kind(KIND) {
         Some(kind) if kind.is_trial() => Ok(kind.name.clone()),
         Some(_) => Err(status::limit("the town has a kind `trial` of its own, which hides the built-in one")),
-        None => Err(status::limit(caller.catalog().refusal("trials", TRIALS_VERSION))),
+        None => Err(status::not_leader("the built-in kind `trial` is not stored yet: try again")),
     }
 }
 

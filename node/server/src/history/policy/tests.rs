@@ -1,9 +1,7 @@
 //! Whose summaries the policy keeps, hides and deletes.
 
-use std::collections::BTreeMap;
-
 use kvarter_actors::Catalog;
-use kvarter_actors::message::{DeviceMove, FormerName};
+use kvarter_actors::message::FormerName;
 
 use super::*;
 
@@ -22,7 +20,7 @@ fn life(id: u64, names: &[(&str, i64)]) -> DeviceLife {
     DeviceLife { id, names: names.iter().zip(ends_us).map(period).collect(), ..DeviceLife::default() }
 }
 
-/// An `id` of 0 stands for rows from before cluster version 12.
+/// An `id` of 0 stands for rows from before devices had ids.
 fn retention(policy: &SummaryPolicy, kind: &str, name: &str, id: u64, time_us: i64) -> Retention {
     let owner = Owner { name, id: DeviceId::from_message(id), time_us };
     policy.retention(Catalog::built_in().kind(kind).map(AsRef::as_ref), owner, kind == METER)
@@ -80,11 +78,10 @@ fn only_a_new_exclusion_or_switching_off_deletes_summaries() {
 }
 
 #[test]
-fn a_policy_of_version_11_keeps_its_meaning_and_passes_nothing_on_to_new_devices() {
-    let mut policy = SummaryPolicy::default();
-    let add = BTreeMap::from([("north/meter".to_owned(), true), ("north/retired".to_owned(), true)]);
-    policy.choose_names(&add, &BTreeSet::from(["north/lamp".to_owned()]));
-    policy.add_new_names(&[DeviceMove { from: "north/meter".into(), to: "quay/school".into(), ..Default::default() }]);
+fn a_policy_that_lists_names_keeps_its_meaning_and_passes_nothing_on_to_new_devices() {
+    let selected_names = ["north/meter", "north/retired", "quay/school"].map(str::to_owned).into();
+    let mut policy = SummaryPolicy { selected_names, ..SummaryPolicy::default() };
+    policy.exclude_names(&BTreeSet::from(["north/lamp".to_owned()]));
     assert_eq!(retention(&policy, METER, "quay/school", 1, 30), Retention::Kept);
 
     let lamp = life(2, &[("north/lamp", 10)]);

@@ -11,6 +11,7 @@ fn read(devices: &[(u32, MapState)], new: &[&str], next: Option<u32>) -> MapRead
         longitudes: vec![102_100_000; devices.len()],
         states: devices.iter().map(|(_, state)| *state as u32).collect(),
         levels: vec![50; devices.len()],
+        recorded: vec![false; devices.len()],
         described: new.iter().map(|name| DeviceIdentity { name: (*name).into(), kind: "lamp".into() }).collect(),
         next,
         ..MapRead::default()

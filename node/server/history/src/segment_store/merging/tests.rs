@@ -12,6 +12,22 @@ use crate::{Bounds, Draft, Event, Row, Series, Value};
 
 const ANY: MergeLimits = MergeLimits { entry: u64::MAX, bytes: u64::MAX };
 
+impl SegmentStore {
+    /// Rewrites the files of summaries without their spans, as release 0.2.0 wrote them.
+    pub(crate) fn remove_spans(&mut self) {
+        for old in Arc::clone(&self.segments).iter().filter(|it| it.footer.has_summaries()) {
+            let footer = Footer { has_spans: false, ..old.footer };
+            let readers = [Reader::open(&old.path).unwrap()];
+            let strip = |row: &Row| if row.covers_until_us().is_some() { row.with_span(None) } else { row.clone() };
+            let content = file::write(footer, &readers, |writer| {
+                each_series(&readers, |series, rows| writer.push(series, &Vec::from_iter(rows[0].iter().map(strip))))
+            });
+            let merge = Merge { sources: vec![old.clone()], footer, is_reduction: false };
+            self.complete(&merge, Ok(content.unwrap())).unwrap();
+        }
+    }
+}
+
 /// Creates a store with a file of one log entry for each hour. Each file has a late reading, and a device name that no
 /// other file has.
 fn store_with(hours: impl Iterator<Item = i64>) -> (TempDir, SegmentStore) {

@@ -14,7 +14,6 @@ const IMPORTS: [&str; 4] = ["", "a", "b", "c"];
 const CORRECTING: &str = "correcting";
 /// The counts of this import are estimates.
 const ESTIMATING: &str = "estimating";
-const VERSION_11: Sums<'static> = Sums { summaries: Summaries { have_spans: false, ..KEPT.summaries }, ..KEPT };
 
 /// A reading of each series: the number of its five minutes, its import, and by how much it differs from the usual value.
 type Sent = (i64, &'static str, f64);
@@ -213,7 +212,6 @@ proptest! {
         unwritten in file(),
         undone in prop::sample::select(&IMPORTS[1..]),
         undone_at in 0..8_u64,
-        upgraded_at in -6..6_i64,
         is_merged: bool,
     ) {
         let [mut raw, mut shard] = [(); 2].map(|()| Shard::with(&files));
@@ -223,10 +221,9 @@ proptest! {
         }
         let count = files.len() as u64;
         for turn in 1..=2 * count {
-            let sums = if turn.cast_signed() < upgraded_at { VERSION_11 } else { KEPT };
-            shard.expire(turn, turn.saturating_sub(count), sums);
+            shard.expire(turn, turn.saturating_sub(count), KEPT);
             if is_merged && turn.is_multiple_of(count) {
-                shard.merge(sums);
+                shard.merge(KEPT);
             }
             if turn == undone_at {
                 raw.undo(undone);
@@ -242,10 +239,13 @@ proptest! {
         old in prop::collection::vec(file(), 1..3),
         late in prop::collection::vec(file(), 1..3),
         length in prop::sample::select(vec![HOUR_STEPS, DAY_STEPS]),
-        version in prop::sample::select(vec![11, 12]),
+        lacks_spans: bool,
     ) {
         let mut shard = Shard::with(&old);
-        shard.expire_all(length, if version == 11 { VERSION_11 } else { KEPT });
+        shard.expire_all(length, KEPT);
+        if lacks_spans {
+            shard.store.remove_spans();
+        }
         shard.merge(KEPT);
         let expected = |series: Series<'_>| {
             let spans = shard.summarised(series);
@@ -297,11 +297,12 @@ fn a_search_that_begins_or_ends_within_a_summary_ignores_the_readings_that_it_hi
 }
 
 #[test]
-fn summaries_of_version_11_have_no_spans_until_they_are_rewritten() {
+fn old_summaries_have_no_spans_until_they_are_rewritten() {
     let spans = |shard: &Shard| shard.search(LEVEL).page(time_us(0)..time_us(24)).unwrap().summarised.len();
     let mut shard = Shard::with(&[sent(0..STEPS, "a")]);
-    shard.expire_all(HOUR_STEPS, VERSION_11);
-    assert!(spans(&shard) == 0 && shard.store.next_revision(VERSION_11).is_none());
+    shard.expire_all(HOUR_STEPS, KEPT);
+    shard.store.remove_spans();
+    assert_eq!(spans(&shard), 0);
     // The rewrite deletes nothing, even if the settings would keep no new summaries.
     shard.merge(with(Summaries { measured: &|_, _| None, ..KEPT.summaries }));
     assert_eq!(spans(&shard), 2);

@@ -1,6 +1,6 @@
 // How a new device is connected: the id of its sensor, its connector, and its tag there.
 import { CallError } from "../../api.js";
-import { bind, twinOfConnector, useConnectors, useHasBindings } from "../../connectors.js";
+import { bind, twinOfConnector, useConnectors } from "../../connectors.js";
 import { hasTag } from "../../fieldbus.js";
 import { InputError } from "../../parse.js";
 import { getTwins } from "../../parts.js";
@@ -10,13 +10,12 @@ import { html } from "../../vendor/preact.js";
 import { t, twinTitle } from "../../words.js";
 
 /**
- * It is absent if the cluster has no bindings or no connector. For OPC UA and BACnet, it adds the field `tag` to its form.
+ * It is absent if the cluster has no connector. For OPC UA and BACnet, it adds the field `tag` to its form.
  * @param {{value: string, onChange: (connector: string) => void}} props
  */
 export function OptionalConnector({ value, onChange }) {
-  const hasBindings = useHasBindings();
   const twins = useConnectors().data?.twins ?? [];
-  if (!hasBindings || twins.length === 0) return null;
+  if (twins.length === 0) return null;
   return html`<${ConnectorField} twins=${twins} value=${value} onChange=${onChange} none=${t("add-any-connector")} />
     ${!value && html`<p class="hint">${t("add-any-connector-hint")}</p>`}
     ${hasTag(twinOfConnector(value, twins)) && html`<label class="field">${t("add-tag")}

@@ -1,5 +1,5 @@
 // Shows which connector serves a device, and gives the device to another one.
-import { KIND as CONNECTOR, bind, mayBind, twinOfConnector, useConnectors, useHasBindings } from "../../connectors.js";
+import { KIND as CONNECTOR, bind, mayBind, twinOfConnector, useConnectors } from "../../connectors.js";
 import { hasTag, usesModbus } from "../../fieldbus.js";
 import { ReadStatus, useWork, withCode } from "../../parts.js";
 import { ConnectorField } from "../../parts/connector.js";
@@ -93,7 +93,7 @@ export function BindingDialog({ twin, suggested, close }) {
 /** @param {{shown: import("./twin.js").Shown}} props */
 export function BindingCard({ shown: { twin, again } }) {
   const [isOpen, setOpen] = useState(false);
-  const isOffered = useHasBindings() && mayBind(twin);
+  const isOffered = mayBind(twin);
   // The twin of a connector always stays with that connector.
   if (twin.device.kind === CONNECTOR || (!twin.binding && !isOffered)) return null;
   const close = () => {

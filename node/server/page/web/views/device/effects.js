@@ -1,5 +1,4 @@
 // What a move or a retirement affects, as sentences.
-import { ruleTitle } from "../../alarms.js";
 import { readSlowly } from "../../api.js";
 import { readAbandoned } from "../../connectors.js";
 import { roleTitle } from "../../frame/account.js";
@@ -61,7 +60,6 @@ function sentence({ type, subject = "", detail = "", devices: names, deviceCount
       if (detail === "own twin") return t("move-gateway-own-twin", { subject });
       return t("move-gateway", { devices });
     case "EFFECT_TYPE_NEVER_CONNECTED": return t("move-never-connected", { devices, subject });
-    case "EFFECT_TYPE_ALARM": return t("move-alarm", { rule: ruleTitle({ rule: subject }, detail), devices });
     default: return `${subject}: ${devices}`;
   }
 }

@@ -1,6 +1,6 @@
 // The mode of a system's services as one switch, for the whole city or a district.
 import { may, mayEverywhere } from "../../access.js";
-import { change, read } from "../../api.js";
+import { change } from "../../api.js";
 import { InputError } from "../../parse.js";
 import { InlineForm, attributeOf, kindName, patch, useWork } from "../../parts.js";
 import { Segmented } from "../../parts/choices.js";
@@ -53,9 +53,9 @@ export function changesTown() {
   return !chosenDistrict() && mayEverywhere("configure");
 }
 
-/** Changes the town's values if `changesTown`, and returns whether it did. During an upgrade, the town has none yet. @param {object} request */
+/** Changes the town's values if `changesTown`, and returns whether it did. @param {object} request */
 export async function updateTown(request) {
-  if (!changesTown() || !(await read("TownService/GetTownSettings", {})).supported) return false;
+  if (!changesTown()) return false;
   await change("TownService/UpdateTownSettings", request);
   return true;
 }

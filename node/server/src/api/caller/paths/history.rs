@@ -8,7 +8,6 @@ use futures::stream::BoxStream;
 use kvarter_access::Permission;
 use kvarter_actors::Bearers;
 use kvarter_actors::message::{self, DeviceLife};
-use kvarter_actors::version::{DEVICE_IDS_VERSION, DEVICE_MOVES_VERSION};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::{DeviceId, DeviceName, district_of_short};
@@ -25,11 +24,8 @@ const ANY_AGE: message::Consistency = message::Consistency { staleness_max_ms: u
 impl Caller {
     /// Returns the life of the device `id`. A device that the caller may not read is not found.
     pub(crate) async fn life_of(&self, id: DeviceId) -> Result<DeviceLife, Status> {
-        let mut lives = Vec::new();
-        if self.catalog().knows(DEVICE_IDS_VERSION) {
-            let found = self.node.city.lives([id].into(), self.history_consistency(), own_context()).await;
-            lives.extend(found.map_err(|failure| status::of_failure(&failure))?.into_values());
-        }
+        let found = self.node.city.lives([id].into(), self.history_consistency(), own_context()).await;
+        let lives = found.map_err(|failure| status::of_failure(&failure))?.into_values().collect();
         self.readable(lives).await?.pop().ok_or_else(|| status::not_found(format!("no device has the id `{id}`")))
     }
 
@@ -37,9 +33,6 @@ impl Caller {
     /// are none if the name belongs to a twin without an id.
     pub(crate) async fn readable_bearers(&self, device: &DeviceName) -> Result<Vec<DeviceLife>, Status> {
         let shard = self.shard_of(device.district()).await?;
-        if !self.catalog().knows(DEVICE_IDS_VERSION) {
-            return Ok(Vec::new());
-        }
         let name = device.short();
         let found = self.node.city.bearers([name.clone()].into(), self.history_consistency(), own_context()).await;
         let lives = found.map_err(|failure| status::of_failure(&failure))?[&name].lives().to_vec();
@@ -57,9 +50,6 @@ impl Caller {
         shard: ShardId,
         page: message::RetiredLives,
     ) -> Result<(Vec<DeviceLife>, Option<message::RetiredLives>), Status> {
-        if !self.catalog().knows(DEVICE_IDS_VERSION) {
-            return Ok((Vec::new(), None));
-        }
         let found = self.node.city.retired_lives(shard, page, self.history_consistency(), own_context()).await;
         let (lives, next) = found.map_err(|failure| status::of_failure(&failure))?;
         let mut lives = self.readable(lives).await?;
@@ -73,9 +63,6 @@ impl Caller {
         &self,
         names: BTreeSet<String>,
     ) -> Result<BTreeMap<String, Bearers>, Status> {
-        if !self.catalog().knows(DEVICE_IDS_VERSION) {
-            return Ok(BTreeMap::new());
-        }
         let found = self.node.city.bearers_of_changed_names(names, None, own_context()).await;
         let mut all = found.map_err(|failure| status::of_failure(&failure))?;
         for (name, bearers) in &mut all {
@@ -167,7 +154,7 @@ impl Caller {
         let device = past.last().device.clone();
         let shard = self.shard_of(district_of_short(&device)).await?;
         let query = HistoryQuery { device, is_only_for_current: !self.reads_whole_city(), ..query };
-        // Releases without ids return events only for a query of one series.
+        // A twin without an id, such as a service, is read by its name alone.
         if past.last().owner.is_none() && !past.needs_join(&query, &self.catalog()) {
             return self.node.history.read_one(&self.node.city, shard, &query).await;
         }
@@ -213,7 +200,7 @@ impl Caller {
         let is_left_behind = self.node.city.cluster().is_left_behind(shard);
         let is_unmoved =
             !is_left_behind && self.node.city.view(shard).is_some_and(|view| view.state.name_record(&name).is_none());
-        if is_unmoved || !self.catalog().knows(DEVICE_MOVES_VERSION) {
+        if is_unmoved {
             return Ok(None);
         }
         self.stale_twin(shard, name).await

@@ -4,7 +4,6 @@
 use std::time::Duration;
 
 use kvarter_actors::City;
-use kvarter_actors::version::BINDINGS_VERSION;
 use kvarter_api::v1::{LeaderElsewhere, connect_response};
 use kvarter_cluster::ShardId;
 use tokio::time::Instant;
@@ -20,8 +19,6 @@ const HINT_PAUSE_MAX: Duration = Duration::from_secs(30);
 const REFRESH_PAUSE_MAX: Duration = Duration::from_hours(1);
 /// A stream is refreshed in its shards at least this many times within the period after which they would forget it.
 const REFRESH_PART: u32 = 8;
-/// Time within which the other nodes learn of a new cluster version.
-const UPGRADE_PAUSE: Duration = Duration::from_secs(10);
 
 impl Connection {
     /// Does the periodic checks. Returns a shard that this node cannot serve, if the client should use another node.
@@ -32,12 +29,6 @@ impl Connection {
             return None;
         }
         self.check_at = about(CHECK_INTERVAL_MAX, &self.city);
-        // Shards store the gateway's name only from the version with bindings on, so they are given it again.
-        if !self.has_bindings && has_bindings(&self.city) {
-            self.has_bindings = true;
-            self.refresh_at = now + UPGRADE_PAUSE;
-            self.stream.refresh();
-        }
         if self.refresh_at <= now {
             self.stream.refresh();
             self.refresh_at = refresh_at(&self.city);
@@ -62,10 +53,6 @@ impl Connection {
             self.respond(connect_response::Message::LeaderElsewhere(LeaderElsewhere { endpoint }));
         }
     }
-}
-
-pub(super) fn has_bindings(city: &City) -> bool {
-    city.catalog().borrow().knows(BINDINGS_VERSION)
 }
 
 /// Returns when the shards should next be notified that the stream still exists.

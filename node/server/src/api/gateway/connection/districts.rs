@@ -56,7 +56,7 @@ impl Connection {
     /// A device that is bound to the client can be in any district.
     fn is_visible(&self, district: &str) -> bool {
         let may_have_bound_devices = self.context.rights.as_ref().is_some_and(Rights::may_have_bound_devices);
-        self.is_in_role(district) || self.has_bindings && may_have_bound_devices
+        self.is_in_role(district) || may_have_bound_devices
     }
 
     fn is_in_role(&self, district: &str) -> bool {

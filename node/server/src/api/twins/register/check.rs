@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 
 use futures::future::try_join_all;
 use kvarter_actors::message;
-use kvarter_actors::version::REGISTRATION_CHECKS_VERSION;
 use kvarter_api::v1::{CheckRegistrationsResponse, Device, DeviceRegistration, RegistrationOutcome};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceName;
@@ -19,13 +18,11 @@ use crate::audit::Outcome;
 
 pub(crate) async fn check(caller: &Caller, devices: Vec<Device>) -> Result<CheckRegistrationsResponse, Status> {
     status::check_count("devices", devices.len(), DEVICES_MAX, "devices")?;
-    let is_partial = !caller.catalog().knows(REGISTRATION_CHECKS_VERSION);
     let mut rejections = Vec::new();
     let mut groups: BTreeMap<ShardId, Vec<message::DeviceRegistration>> = BTreeMap::new();
     for (index, device) in devices.into_iter().enumerate() {
         let given_name = device.name.clone();
         match admit(caller, device, index) {
-            Ok(_) if is_partial => {}
             Ok((name, registration)) => {
                 groups.entry(caller.shard_for_check(name.district())?).or_default().push(registration);
             }
@@ -47,7 +44,7 @@ pub(crate) async fn check(caller: &Caller, devices: Vec<Device>) -> Result<Check
         rejections.push(DeviceRegistration { moved_to, ..rejection(name, failure.message) });
     }
     rejections.sort_by(|one, other| one.name.cmp(&other.name));
-    Ok(CheckRegistrationsResponse { rejections, is_partial })
+    Ok(CheckRegistrationsResponse { rejections, ..Default::default() })
 }
 
 fn rejection(name: String, error: String) -> DeviceRegistration {
