@@ -5,7 +5,6 @@
 mod client_clocks;
 pub(crate) mod erasures;
 pub(crate) mod expiry;
-mod migration;
 mod personal_kinds;
 mod propagation;
 mod uses;

@@ -7,7 +7,7 @@
 //! `query` finds a replica that can answer, `lookup` searches its files, and `pages` reads many series. `past` lists
 //! the names under which a device's history is stored, and `moved` joins them. `peers` calls other nodes, `uploads`
 //! copies files to an object store, and `backup` provides them to `kvarter backup`. `sums` and `policy` define what is
-//! kept after the readings have expired. [`crate::version_11::history_rows`] attributes the rows that have no id.
+//! kept after the readings have expired. [`crate::migration::history_rows`] attributes the rows that have no id.
 
 pub(crate) mod answer;
 mod backup;
@@ -118,7 +118,7 @@ impl History {
         }
         let mut shards = city.cluster().shards();
         let (mut tasks, mut recorders) = (JoinSet::new(), BTreeMap::<ShardId, AbortHandle>::new());
-        tasks.spawn(crate::version_11::summary_policy::convert(city.clone()));
+        tasks.spawn(crate::migration::summary_policy::convert(city.clone()));
         loop {
             // A recorder that has ended, for whatever reason, is started again below and continues from its files.
             recorders.retain(|_, recorder| !recorder.is_finished());

@@ -16,6 +16,7 @@ mod liveness;
 mod map;
 mod memory;
 mod metrics;
+mod migration;
 mod node;
 mod page;
 mod peer_router;
@@ -23,7 +24,6 @@ mod telemetry;
 pub mod test_harness;
 mod tls;
 mod town_records;
-mod version_11;
 #[cfg(test)]
 mod whole_path;
 mod wording;

@@ -332,7 +332,7 @@ fn start_access(
     let configured = config.access.bindings().expect("the settings were checked");
     let access = Access::new(Arc::clone(city.cluster()), configured, uses.clone(), enforced);
     background.spawn(access.clone().follow());
-    background.spawn(access.clone().store_implicit_policy());
+    background.spawn(crate::migration::access_policy::store_implicit(Arc::clone(city.cluster()), access.clone()));
     background.spawn(access.clone().repeat_erasures(city.clone()));
     access
 }

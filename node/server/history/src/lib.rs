@@ -13,6 +13,7 @@ mod draft;
 mod duplicates;
 mod file;
 mod in_order;
+mod migration;
 mod neighbours;
 mod ranges;
 mod reduction;
@@ -23,7 +24,6 @@ mod segment_store;
 mod summaries;
 mod summary;
 mod sums;
-mod version_11;
 
 pub use backup::Cut;
 pub use draft::Draft;

@@ -8,9 +8,9 @@ use parquet::errors::ParquetError;
 
 use crate::covers::SPAN_MAX_US;
 use crate::file::{Detail, Group, Reader, Times};
+use crate::migration;
 use crate::row::{Event, Row, Series};
 use crate::segment_store::Segment;
-use crate::version_11;
 
 /// Maximum number of files of which a row group stays in memory for the next series.
 const LOADED_MAX: usize = 128;
@@ -80,7 +80,7 @@ impl Neighbour<'_> {
             };
             rows.extend(readings.get(names).into_iter().flatten().cloned());
         }
-        version_11::add_spans(*footer, &mut rows);
+        migration::add_spans(*footer, &mut rows);
         Ok(rows)
     }
 }

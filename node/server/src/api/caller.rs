@@ -31,7 +31,7 @@ use crate::access::Access;
 use crate::backup::deletions;
 use crate::history::History;
 use crate::map::Maps;
-use crate::version_11;
+use crate::migration;
 use crate::wording::Wording;
 
 /// Kinds whose definitions only an admin may change. Shards enforce special rules on the records of these kinds, and
@@ -307,7 +307,7 @@ impl Caller {
 
     /// Waits until the summary policy lists its devices by id, so that it follows them to new names.
     pub(crate) async fn await_summary_policy(&self) -> Result<(), Status> {
-        let converted = Box::pin(version_11::summary_policy::convert(self.node.city.clone()));
+        let converted = Box::pin(migration::summary_policy::convert(self.node.city.clone()));
         let converted = tokio::time::timeout(self.deadline() / 2, converted).await;
         converted.map_err(|_elapsed| status::not_leader("the summary policy is still being upgraded: try again"))
     }

@@ -19,7 +19,7 @@ use super::policy::SummaryPolicy;
 use super::replica::Replica;
 use super::{HistoryQuery, WantedSeries, answer, sums};
 use crate::api::timestamp;
-use crate::version_11::history_rows::Claim;
+use crate::migration::history_rows::Claim;
 use crate::wording::Wording;
 
 /// Once an answer exceeds this size, no further series is added. One series has at most 12 MiB, so the answer fits into

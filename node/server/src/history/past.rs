@@ -10,7 +10,7 @@ use kvarter_history::Row;
 
 use super::lookup::Subject;
 use super::{HistoryQuery, WantedSeries};
-use crate::version_11::history_rows::Owner;
+use crate::migration::history_rows::Owner;
 
 /// How long after a move a device's former name may still have readings, since the device's clock may be ahead.
 pub(crate) const CLOCK_MARGIN_US: i64 = HOUR_US;

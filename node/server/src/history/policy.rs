@@ -28,7 +28,7 @@ pub(crate) const SELECTED_MAX: usize = 10_000;
 pub(crate) struct SummaryPolicy {
     #[prost(bool, tag = "1")]
     pub(crate) is_off: bool,
-    /// The selected names, sorted. [`crate::version_11::summary_policy`] explains when they apply.
+    /// The selected names, sorted. [`crate::migration::summary_policy`] explains when they apply.
     #[prost(string, repeated, tag = "2")]
     pub(crate) selected_names: Vec<String>,
     /// A counter that rises whenever a change of these settings requires deleting history summaries. Summaries are

@@ -17,7 +17,7 @@ use super::lookup::{Lookup, LookupOutcome};
 use super::replica::{Progress, Replica};
 use super::{History, answer, in_background, peers, run_blocking};
 use crate::api::{status, timestamp};
-use crate::version_11::history_rows::Owner;
+use crate::migration::history_rows::Owner;
 
 /// Maximum number of searches that run on a node at the same time.
 pub(super) const SEARCHES_MAX: usize = 4;

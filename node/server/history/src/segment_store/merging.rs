@@ -13,12 +13,12 @@ use parquet::errors::ParquetError;
 use super::{HistoryError, Segment, SegmentStore};
 use crate::file::{self, Detail, Footer, Names, Reader, Times};
 use crate::in_order::each_series;
+use crate::migration;
 use crate::neighbours::{NamedReadings, Neighbours};
 use crate::ranges::{Entries, name, overlap};
 use crate::reduction::Reduction;
 use crate::row::Row;
 use crate::sums::Sums;
-use crate::version_11;
 
 /// Files of hourly or daily summaries are merged only within fixed periods of this length, so that all replicas merge
 /// the same files.
@@ -183,7 +183,7 @@ impl Merge {
         let content = file::write(self.footer, &readers, |writer| {
             each_series(&readers, |series, of_files| {
                 for (source, rows) in self.sources.iter().zip(&mut *of_files) {
-                    version_11::add_spans(source.footer, rows);
+                    migration::add_spans(source.footer, rows);
                 }
                 if self.is_reduction {
                     let details = self.sources.iter().map(|source| source.footer.detail);

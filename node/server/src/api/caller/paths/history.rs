@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use futures::StreamExt as _;
 use futures::stream::BoxStream;
 use kvarter_access::Permission;
-use kvarter_actors::Bearers;
 use kvarter_actors::message::{self, DeviceLife};
+use kvarter_actors::{Bearers, City};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::{DeviceId, DeviceName, district_of_short};
@@ -17,7 +17,6 @@ use crate::api::call_context::own_context;
 use crate::api::caller::Caller;
 use crate::api::status;
 use crate::history::{HistoryQuery, Past};
-use crate::version_11::history_rows::other_names_warning;
 
 const ANY_AGE: message::Consistency = message::Consistency { staleness_max_ms: u32::MAX };
 
@@ -212,4 +211,16 @@ impl Caller {
             read => Ok(read?.twin),
         }
     }
+}
+
+/// For a name without a twin, returns a warning that gives the device's other names, as far as this node knows them.
+fn other_names_warning(city: &City, name: &str) -> Option<String> {
+    let view = city.view(city.shard_of(district_of_short(name))?)?;
+    let record = view.state.name_record(name)?;
+    if let Some(departure) = &record.departure {
+        return Some(format!("values may be missing: {name} has moved to {}", departure.to));
+    }
+    let names: Vec<_> = record.former_names.iter().map(|former| former.name.as_str()).collect();
+    (!names.is_empty())
+        .then(|| format!("values may be missing: {name} is retired, and has earlier ones under {}", names.join(", ")))
 }

@@ -139,19 +139,6 @@ impl History {
     }
 }
 
-/// For a name without a twin, returns a warning that gives the device's other names, as far as this node knows them.
-/// Without ids, a query cannot follow these names.
-pub(crate) fn other_names_warning(city: &City, name: &str) -> Option<String> {
-    let view = city.view(city.shard_of(district_of_short(name))?)?;
-    let record = view.state.name_record(name)?;
-    if let Some(departure) = &record.departure {
-        return Some(format!("values may be missing: {name} has moved to {}", departure.to));
-    }
-    let names: Vec<_> = record.former_names.iter().map(|former| former.name.as_str()).collect();
-    (!names.is_empty())
-        .then(|| format!("values may be missing: {name} is retired, and has earlier ones under {}", names.join(", ")))
-}
-
 #[cfg(test)]
 mod tests {
     use std::collections::BTreeMap;
