@@ -54,6 +54,12 @@ impl Filter {
         !self.rights.allows_for_all_twins(Permission::Read)
     }
 
+    /// Whether the labels of a device can change what the subscriber gets of it.
+    pub(crate) fn depends_on_labels(&self) -> bool {
+        let permissions = [Permission::Read, Permission::ReadPersonal];
+        !self.labels.is_empty() || permissions.into_iter().any(|permission| self.rights.depends_on_labels(permission))
+    }
+
     pub(crate) fn shows_personal(&self, device: Target<'_>) -> bool {
         self.rights.allows(Permission::ReadPersonal, device)
     }

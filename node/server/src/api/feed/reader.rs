@@ -183,6 +183,7 @@ impl<'a> Reader<'a> {
         for logged in entries.iter().flat_map(|entry| &entry.facts.facts) {
             if let Some(message::fact::Fact::DeviceRegistered(registered)) = &logged.fact
                 && registered.labels.keys().any(|key| is_declaration(key))
+                && self.filter.depends_on_labels()
             {
                 self.identities.remove(&registered.device);
             }
