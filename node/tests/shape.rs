@@ -23,6 +23,7 @@ actors/access         | access      | tokio tonic                | conventions
 actors/conventions    | conventions | tokio prost tonic          |
 actors/routing        | routing     | tokio prost tonic          | conventions
 node/shared/voting    | voting      | tokio prost tonic          |
+node/shared/plots     | plots       | tokio prost tonic          |
 node/shared/geo       | geo         | tokio prost tonic          |
 node/server/history   | history     | tokio prost tonic openraft | conventions
 node/shared/languages | languages   | tokio prost tonic          |
@@ -37,17 +38,17 @@ node/edge/bacnet      | bacnet      | ractor RAFT tonic          | kit peers
 node/edge/opcua       | opcua       | ractor RAFT tonic          | kit peers
 node/edge/connectors  | connectors  | ractor RAFT                | api bacnet conventions features import kit opcua outbound records resolver routing trace
 node/shared/import    | import      | ractor RAFT                | api conventions geo kit model records
-node/cli/documents    | documents   | ractor RAFT                | api control conventions import kit languages model records
+node/cli/documents    | documents   | ractor RAFT                | api control conventions import kit languages model plots records
 node/cli/export       | export      | ractor RAFT                | api conventions import kit model records
 node/edge             | edge        | RAFT                       | api control conventions kit languages model outbound records resolver services
 node/edge/portal      | portal      | ractor RAFT                | api control conventions features kit languages login model outbound records resolver routing voting
 node/edge/publish     | publish     | RAFT                       | api connectors conventions edge kit outbound records
 simulator/city        | simulator   | ractor RAFT                | api conventions features geo routing
-simulator/bench       | bench       | ractor RAFT                | api connectors conventions import kit local model records routing simulator
+simulator/bench       | bench       | ractor RAFT                | api connectors conventions import kit local model plots records routing simulator
 node/server           | server      | RAFT                       | access actors api cluster control conventions history languages outbound page records resolver schedule services telemetry trace trial
 node/cli              | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model outbound records schedule services trace voting
-node                  | node        | RAFT                       | access actors api cli cluster connectors control conventions documents edge export import kit languages local outbound peers portal publish records server services simulator telemetry
-chaos                 | chaos       |                            | actors api bench cluster connectors conventions history kit languages local peers server simulator
+node                  | node        | RAFT                       | access actors api cli cluster connectors control conventions documents edge export import kit languages local outbound peers plots portal publish records server services simulator telemetry
+chaos                 | chaos       |                            | actors api bench cluster connectors conventions history kit languages local peers plots server simulator
 chaos/fuzz            | fuzz        | RAFT                       | access actors bacnet cluster login server
 chaos/peers           | peers       | ractor RAFT                |
 chaos/testing         | testing     | ractor RAFT                | features
@@ -141,6 +142,30 @@ fn dependencies_point_one_way() {
         found.insert(one.name, dependencies.len());
     }
     assert!(found.values().all(|count| *count > 0), "dependencies were not found: {found:?}");
+}
+
+/// The folders of `node` say which part of the program a crate belongs to, and those parts import each other one way.
+#[test]
+fn the_server_the_edge_and_the_command_line_stay_apart() {
+    let may_import = |part: &str| match part {
+        "api" | "shared" => ["api", "shared"].as_slice(),
+        "server" => &["api", "shared", "server", "actors", "cluster"],
+        "edge" => &["api", "shared", "edge"],
+        "cli" => &["api", "shared", "edge", "cli"],
+        other => unreachable!("put the crates of node/{other} below server, edge, cli or shared"),
+    };
+    let part_of = |one: &Crate| match one.dir {
+        "actors" | "cluster" => Some(one.dir),
+        dir => dir.strip_prefix("node/")?.split('/').next(),
+    };
+    let all = crates();
+    for one in all.iter().filter(|one| one.dir.starts_with("node/")) {
+        let allowed = may_import(part_of(one).unwrap());
+        for known in all.iter().filter(|other| one.knows.contains(&other.name)) {
+            let is_allowed = part_of(known).is_none_or(|part| allowed.contains(&part));
+            assert!(is_allowed, "{} must not import {}", one.dir, known.dir);
+        }
+    }
 }
 
 /// The libraries by others that cargo builds for this choice of crates, each with its features.

@@ -2,7 +2,7 @@
 mod plot;
 mod timeline;
 
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, html};
 
 use super::summary::without_controls;
 use super::table::{self, Cell, Table};
@@ -17,25 +17,16 @@ pub(crate) fn page(reports: &[Report]) -> String {
         [report] => format!("{}: {}", report.outcome.title(), report.name),
         _ => format!("{passed} of {} drills passed", reports.len()),
     };
-    let page = html! {
-        (DOCTYPE)
-        html lang="en" {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (title) }
-                style { (PreEscaped(include_str!("page/style.css"))) }
-            }
-            body {
-                @if reports.len() != 1 { article { h1 { (title) } (overview(reports)) } }
-                @for (index, report) in reports.iter().enumerate() { article id={ "drill-" (index) } { (drill(report)) } }
-                @if reports.iter().any(|report| !report.faults.is_empty() || !report.expectations.is_empty()) {
-                    (definitions())
-                }
+    let body = html! {
+        body {
+            @if reports.len() != 1 { article { h1 { (title) } (overview(reports)) } }
+            @for (index, report) in reports.iter().enumerate() { article id={ "drill-" (index) } { (drill(report)) } }
+            @if reports.iter().any(|report| !report.faults.is_empty() || !report.expectations.is_empty()) {
+                (definitions())
             }
         }
     };
-    without_controls(&page.into_string())
+    without_controls(&kvarter_plots::page("en", &title, include_str!("page/style.css"), &body))
 }
 
 fn overview(reports: &[Report]) -> Markup {

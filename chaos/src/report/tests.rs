@@ -109,7 +109,7 @@ fn the_page_of_a_long_run_is_small_and_keeps_peaks_dips_and_gaps() {
     report.seconds[7_001].readings = 0;
     report.seconds[9_000..9_100].fill(Second::default());
     let page = page(&[report]);
-    for point in ["L5001.5 0.0", "L7001.5 100.0", "M9100 100.0"] {
+    for point in ["V0L5016.5 ", "L6984.5 100V", "M9096.5 100V100"] {
         assert!(page.contains(point), "{point}");
     }
     assert!(page.len() < 60_000, "{}", page.len());

@@ -9,13 +9,13 @@ use kvarter_control::kinds::{Solar, solar, water_gauge};
 use kvarter_control::{Kind as _, Time, median};
 use kvarter_conventions::time::as_f64::DAY_S;
 use kvarter_conventions::unit_symbol;
-use kvarter_documents::report::Scale;
 use kvarter_import::readings::Series;
 use kvarter_languages::text;
+use kvarter_plots::{Axis, picture};
 use maud::{Markup, html};
 
 use super::outcome::Outcome;
-use super::plot::{points, tenths, trace};
+use super::plot::{points, trace};
 
 /// The days in one window.
 const WINDOW_DAYS: f64 = 12.0;
@@ -160,13 +160,13 @@ impl CloseUp<'_> {
         let Self { outcome, order, interval, .. } = *self;
         let language = outcome.language;
         let all = self.windows.iter().flat_map(|window| window.own.iter().chain(&window.peers));
-        let (values, tick_step) = Scale::of(all.map(|(_, value)| *value)).rounded();
-        let y = |value: f64| tenths(TOP + HEIGHT * (1.0 - values.share(value)));
+        let y = Axis::linear(all.map(|(_, value)| *value)).over(TOP + HEIGHT, TOP);
 
         let width = PICTURE_WIDTH / self.windows.len() as f64;
         let right = width - RIGHT;
-        let times = Scale { low: window.times.start.seconds(), high: window.times.end.seconds() };
-        let x = |time: Time| (LEFT + (right - LEFT) * times.share(time.seconds()).clamp(0.0, 1.0)).round();
+        let times = Axis::between(window.times.start.seconds(), window.times.end.seconds()).over(LEFT, right);
+        let column_x = |seconds: f64| times.at(seconds).round();
+        let x = |time: Time| column_x(time.seconds());
         let open_width = x(order.end.unwrap_or_else(|| outcome.end())) - x(order.begin);
         // The labels point away from each other, so that they do not overlap when the order is short.
         let marks = [(Some(order.begin), "replay-ordered", "last"), (order.end, "replay-ended", "first")];
@@ -176,25 +176,21 @@ impl CloseUp<'_> {
         let device = outcome.title(&order.device);
         let label =
             text!(language, "replay-close-up", attribute = attribute, device = device, first = &first, last = &last);
-        html! {
-            svg viewBox=(format!("0 0 {width} {PICTURE_HEIGHT}")) role="img" aria-label=(label) {
-                rect.open x=(x(order.begin)) y=(TOP) width=(open_width) height=(HEIGHT) {}
-                @for (tick, tick_label) in values.ticks(tick_step, language) {
-                    line.grid x1=(LEFT) x2=(right) y1=(y(tick)) y2=(y(tick)) {}
-                    text.tick x=(LEFT - 6.0) y=(y(tick)) { (tick_label) }
+        let shapes = html! {
+            rect.open x=(x(order.begin)) y=(TOP) width=(open_width) height=(HEIGHT) {}
+            (y.rows(LEFT, right, |tick, decimals| language.number(tick, decimals)))
+            @if !window.peers.is_empty() { path.peers d=(trace(&window.peers, column_x, y, interval)) {} }
+            @if !window.own.is_empty() { path.own d=(trace(&window.own, column_x, y, interval)) {} }
+            @for (time, id, anchor) in marks {
+                @if let Some(time) = time.filter(|time| window.times.contains(time)) {
+                    line.mark x1=(x(time)) x2=(x(time)) y1=(TOP - 4.0) y2=(TOP + HEIGHT) {}
+                    text.(anchor) x=(x(time)) y=(MARK_LABELS_Y) { (text!(language, id)) }
                 }
-                @if !window.peers.is_empty() { path.peers d=(trace(&window.peers, x, y, interval)) {} }
-                @if !window.own.is_empty() { path.own d=(trace(&window.own, x, y, interval)) {} }
-                @for (time, id, anchor) in marks {
-                    @if let Some(time) = time.filter(|time| window.times.contains(time)) {
-                        line.mark x1=(x(time)) x2=(x(time)) y1=(TOP - 4.0) y2=(TOP + HEIGHT) {}
-                        text.(anchor) x=(x(time)) y=(MARK_LABELS_Y) { (text!(language, id)) }
-                    }
-                }
-                text.first x=(LEFT) y=(DATES_Y) { (first) }
-                text.last x=(right) y=(DATES_Y) { (last) }
             }
-        }
+            text.first x=(LEFT) y=(DATES_Y) { (first) }
+            text.last x=(right) y=(DATES_Y) { (last) }
+        };
+        picture(width, PICTURE_HEIGHT, &label, &shapes)
     }
 }
 

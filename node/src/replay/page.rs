@@ -11,9 +11,9 @@ use kvarter_control::kinds::Lighting;
 use kvarter_control::{BASELINE, Currency, GAIN_METRICS, Kind as _, POSSIBLE_GAIN_METRICS, StoredReason, Time};
 use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
-use kvarter_documents::report::{STYLE, render};
+use kvarter_documents::report::render;
 use kvarter_languages::{Language, text};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, html};
 
 use super::outcome::Outcome;
 use super::settings::Setting;
@@ -28,53 +28,45 @@ pub(super) fn html(outcome: &Outcome, settings: &[Setting]) -> String {
     let language = outcome.language;
     let [first, last] = period(outcome);
     let zone = outcome.zone.iana_name().unwrap_or_default();
-    render(html! {
-        (DOCTYPE)
-        html lang=(language.code()) {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (text!(language, "replay-title")) }
-                style { (PreEscaped(STYLE)) (PreEscaped(include_str!("page.css"))) }
+    let body = html! {
+        body {
+            header {
+                p { (text!(language, "replay-kicker", sensors = outcome.sensor_count(), first = first, last = last, zone = zone)) }
+                h1 { (text!(language, "replay-title")) }
             }
-            body {
-                header {
-                    p { (text!(language, "replay-kicker", sensors = outcome.sensor_count(), first = first, last = last, zone = zone)) }
-                    h1 { (text!(language, "replay-title")) }
+            main {
+                (summary::section(outcome))
+                (totals(outcome))
+                (forecasts::section(outcome))
+                h2 { (text!(language, "replay-orders")) }
+                @for remark in outcome.services().filter_map(|twin| remark(outcome, twin, "learning")) { p.caution { (remark) } }
+                (orders::section(outcome))
+                h2 { (text!(language, "replay-alarms")) }
+                (alarms_by_rule(outcome))
+                (episodes(outcome, &outcome.journal.alarms))
+                h2 { (text!(language, "replay-doubts")) }
+                (doubts(outcome))
+                h2 { (text!(language, "replay-services")) }
+                @for twin in outcome.services() { (service(outcome, twin)) }
+                @if outcome.services().next().is_none() { p { (text!(language, "replay-no-service")) } }
+                @for lack in super::lacks::find(outcome) { p.caution { (lack.sentence(language)) } }
+                h2 { (text!(language, "replay-limits")) }
+                ul {
+                    li { (text!(language, "replay-limit-truth")) }
+                    li { (text!(language, "replay-limit-plants")) }
+                    li { (text!(language, "replay-limit-people")) }
+                    li { (text!(language, "replay-limit-learning")) }
+                    li { (text!(language, "replay-limit-gaps")) }
+                    li { (text!(language, "replay-limit-step", step = duration(outcome.step, language))) }
                 }
-                main {
-                    (summary::section(outcome))
-                    (totals(outcome))
-                    (forecasts::section(outcome))
-                    h2 { (text!(language, "replay-orders")) }
-                    @for remark in outcome.services().filter_map(|twin| remark(outcome, twin, "learning")) { p.caution { (remark) } }
-                    (orders::section(outcome))
-                    h2 { (text!(language, "replay-alarms")) }
-                    (alarms_by_rule(outcome))
-                    (episodes(outcome, &outcome.journal.alarms))
-                    h2 { (text!(language, "replay-doubts")) }
-                    (doubts(outcome))
-                    h2 { (text!(language, "replay-services")) }
-                    @for twin in outcome.services() { (service(outcome, twin)) }
-                    @if outcome.services().next().is_none() { p { (text!(language, "replay-no-service")) } }
-                    @for lack in super::lacks::find(outcome) { p.caution { (lack.sentence(language)) } }
-                    h2 { (text!(language, "replay-limits")) }
-                    ul {
-                        li { (text!(language, "replay-limit-truth")) }
-                        li { (text!(language, "replay-limit-plants")) }
-                        li { (text!(language, "replay-limit-people")) }
-                        li { (text!(language, "replay-limit-learning")) }
-                        li { (text!(language, "replay-limit-gaps")) }
-                        li { (text!(language, "replay-limit-step", step = duration(outcome.step, language))) }
-                    }
-                    h2 { (text!(language, "replay-plots")) }
-                    (plot::all(outcome))
-                    h2 { (text!(language, "replay-files")) }
-                    pre.method lang="en" { (outcome.recording.description) @for setting in settings { "--set " (setting) "\n" } }
-                }
+                h2 { (text!(language, "replay-plots")) }
+                (plot::all(outcome))
+                h2 { (text!(language, "replay-files")) }
+                pre.method lang="en" { (outcome.recording.description) @for setting in settings { "--set " (setting) "\n" } }
             }
         }
-    })
+    };
+    render(language, &text!(language, "replay-title"), include_str!("page.css"), &body)
 }
 
 /// The beginning and the end of the recording, in words.

@@ -7,9 +7,9 @@ use std::time::Duration;
 use kvarter_actors::replay::Episode;
 use kvarter_control::Time;
 use kvarter_conventions::unit_symbol;
-use kvarter_documents::report::Scale;
 use kvarter_import::readings::{Reading, Series};
 use kvarter_languages::text;
+use kvarter_plots::{Axis, picture, tenths};
 use maud::{Markup, html};
 
 use super::outcome::Outcome;
@@ -79,19 +79,18 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
     let language = outcome.language;
     let device = series.device.short();
     let end = outcome.end();
-    let times = Scale { low: outcome.begin().seconds(), high: end.seconds() + 1.0 };
-    let x = |time: Time| tenths(LEFT + WIDTH * times.share(time.seconds()));
+    let (first, length) = (outcome.begin().seconds(), end.seconds() + 1.0 - outcome.begin().seconds());
+    let times = Axis::between(first, first + length).over(LEFT, LEFT + WIDTH);
+    let x = |time: Time| times.at(time.seconds());
 
     let attribute = outcome.kind_of(&device).and_then(|kind| outcome.kinds.attribute(&kind.name, &series.attribute));
     let unit = attribute.map_or("", |attribute| unit_symbol(&attribute.unit));
-    let (values, tick_step) = Scale::of(without_outliers(series).into_iter()).rounded();
-    let y = |value: f64| tenths(TOP + HEIGHT * (1.0 - values.share(value).clamp(0.0, 1.0)));
-    let column_x = |time: Time| tenths(LEFT + 1.0 + (COLUMNS * times.share(time.seconds())).floor() * WIDTH / COLUMNS);
+    let y = Axis::linear(without_outliers(series)).over(TOP + HEIGHT, TOP);
+    let column_x = |seconds: f64| LEFT + 1.0 + (COLUMNS * (seconds - first) / length).floor() * WIDTH / COLUMNS;
     let ranges = trace(&points(&series.readings), column_x, y, series.median_interval().unwrap_or_default());
 
     let places = [(0.0, "first"), (0.25, ""), (0.5, ""), (0.75, ""), (1.0, "last")];
-    let mut dates =
-        places.map(|(share, class)| (Time::from_seconds(times.low + share * (times.high - times.low)), class)).to_vec();
+    let mut dates = places.map(|(share, class)| (Time::from_seconds(first + share * length), class)).to_vec();
     let has_clock_times = outcome.is_under_a_day();
     let time_label = |time: Time| {
         let local = outcome.local(time);
@@ -103,26 +102,22 @@ fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
 
     let title = outcome.title(&device);
     let is_of_series = |episode: &&&Episode| episode.readings == 0 || episode.cause == series.attribute;
+    let shapes = html! {
+        (y.rows(LEFT, LEFT + WIDTH, |tick, decimals| language.number(tick, decimals)))
+        path.readings d=(ranges) {}
+        @for (lane, episodes) in marks.iter().enumerate() {
+            @for episode in episodes.iter().filter(is_of_series) {
+                @let width = tenths(x(episode.end.unwrap_or(end)) - x(episode.begin)).max(MARK_WIDTH_MIN);
+                @let top = TOP + HEIGHT + LANE * (lane as f64 + 0.6);
+                rect.(LANES[lane].0) x=(x(episode.begin)) y=(top) width=(width) height=(LANE - 1.0) {}
+            }
+        }
+        @for (time, class) in dates { text.(class) x=(x(time)) y=(LABELS_Y) { (time_label(time)) } }
+    };
     html! {
         figure {
             figcaption { span { (title) } small { (outcome.attribute_title(&device, &series.attribute)) " " (unit) } }
-            svg viewBox="0 0 720 150" role="img" aria-label=(title) {
-                @for (tick, label) in values.ticks(tick_step, language) {
-                    line.grid x1=(LEFT) x2=(LEFT + WIDTH) y1=(y(tick)) y2=(y(tick)) {}
-                    text.tick x=(LEFT - 6.0) y=(y(tick)) { (label) }
-                }
-                path.readings d=(ranges) {}
-                @for (lane, episodes) in marks.iter().enumerate() {
-                    @for episode in episodes.iter().filter(is_of_series) {
-                        @let width = tenths(x(episode.end.unwrap_or(end)) - x(episode.begin)).max(MARK_WIDTH_MIN);
-                        @let top = TOP + HEIGHT + LANE * (lane as f64 + 0.6);
-                        rect.(LANES[lane].0) x=(x(episode.begin)) y=(top) width=(width) height=(LANE - 1.0) {}
-                    }
-                }
-                @for (time, class) in dates {
-                    text.(class) x=(x(time)) y=(LABELS_Y) { (time_label(time)) }
-                }
-            }
+            (picture(720.0, 150.0, &title, &shapes))
         }
     }
 }
@@ -132,24 +127,10 @@ pub(super) fn points(readings: &[Reading]) -> Vec<(Time, f64)> {
     readings.iter().filter_map(|reading| Some((Time(reading.time_us), reading.value.number()?))).collect()
 }
 
-/// An SVG path through `points`, which usually come once in an `interval`. Those with the same `x` become a range.
-pub(super) fn trace(
-    points: &[(Time, f64)],
-    x: impl Fn(Time) -> f64,
-    y: impl Fn(f64) -> f64,
-    interval: Duration,
-) -> String {
-    let mut path = String::new();
-    let mut previous = None;
-    for column in points.chunk_by(|(one, _), (other, _)| x(*one) == x(*other)) {
-        let (first, _) = column[0];
-        let low = column.iter().map(|(_, value)| *value).fold(f64::INFINITY, f64::min);
-        let high = column.iter().map(|(_, value)| *value).fold(f64::NEG_INFINITY, f64::max);
-        let is_joined = previous.is_some_and(|previous| first.since(previous) < GAP_INTERVALS * interval);
-        path += &format!("{}{} {}V{}", if is_joined { 'L' } else { 'M' }, x(first), y(low), y(high));
-        previous = column.last().map(|(time, _)| *time);
-    }
-    path
+/// An SVG path through `points`, which usually come once in an `interval`. `x` places a time in seconds.
+pub(super) fn trace(points: &[(Time, f64)], x: impl Fn(f64) -> f64, y: Axis, interval: Duration) -> String {
+    let points: Vec<_> = points.iter().map(|(time, value)| (time.seconds(), *value)).collect();
+    kvarter_plots::trace(&points, x, |value| y.at(value), (GAP_INTERVALS * interval).as_secs_f64())
 }
 
 /// The lowest and the highest number, without the outermost thousandth. A sensor's error code would flatten the plot.
@@ -158,8 +139,4 @@ fn without_outliers(series: &Series) -> [f64; 2] {
     numbers.sort_unstable_by(f64::total_cmp);
     let outliers = numbers.len() / 1_000;
     [numbers[outliers], numbers[numbers.len() - 1 - outliers]]
-}
-
-pub(super) fn tenths(number: f64) -> f64 {
-    (number * 10.0).round() / 10.0
 }

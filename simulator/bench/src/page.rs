@@ -1,9 +1,8 @@
 //! A report as one self-contained HTML page: text, tables, and plots as inline SVG.
-//!
-//! Only line plots and maps of streets are needed, so the SVG is written by hand.
 mod plot;
 mod street_plan;
 
+use maud::{Markup, PreEscaped, html};
 pub(crate) use plot::{Axis, Plot};
 pub(crate) use street_plan::StreetPlan;
 
@@ -13,60 +12,50 @@ h1{font-size:1.5em}h2{font-size:1.15em;margin-top:2em}\
 table{border-collapse:collapse;font-variant-numeric:tabular-nums}\
 td,th{padding:2px 12px 2px 0;text-align:right}td:first-child,th:first-child{text-align:left}\
 tr{border-bottom:1px solid #ddd}svg{width:100%;height:auto;margin:.6em 0}\
-svg text{font:11px system-ui,sans-serif;fill:#444}svg .title{font-size:13px;font-weight:600;fill:#222}\
-.grid{stroke:#e4e4e4}.mark{stroke:#999;stroke-dasharray:4 3}.line{fill:none;stroke-width:1.8}";
+svg text{font:11px system-ui,sans-serif;fill:#444;text-anchor:middle}svg .first{text-anchor:start}\
+svg .tick{text-anchor:end;dominant-baseline:middle}svg .title{font-size:13px;font-weight:600;fill:#222}\
+.grid{stroke:#e4e4e4}.mark{stroke:#999;stroke-dasharray:4 3}.line{fill:none;stroke-width:1.8;stroke-linecap:round}.dot{stroke-width:6}";
 
 /// A page under construction. All content is escaped.
 #[derive(Clone, Debug)]
 pub(crate) struct Page {
-    html: String,
+    title: String,
+    parts: Vec<Markup>,
 }
 
 impl Page {
     pub(crate) fn new(title: &str) -> Self {
-        let title = escaped(title);
-        Self {
-            html: format!(
-                "<!doctype html>\n<html lang=\"en\"><meta charset=\"utf-8\"><title>{title}</title>\n\
-                 <style>{STYLE}</style>\n<h1>{title}</h1>\n"
-            ),
-        }
+        Self { title: title.to_owned(), parts: Vec::new() }
     }
 
     pub(crate) fn heading(&mut self, words: &str) {
-        self.html += &format!("<h2>{}</h2>\n", escaped(words));
+        self.parts.push(html! { h2 { (words) } });
     }
 
     pub(crate) fn paragraph(&mut self, words: &str) {
-        self.html += &format!("<p>{}</p>\n", escaped(words));
+        self.parts.push(html! { p { (words) } });
     }
 
     /// The first row is the header.
     pub(crate) fn table(&mut self, rows: &[Vec<String>]) {
-        self.html.push_str("<table>\n");
-        for (row, cell) in rows.iter().zip(std::iter::once("th").chain(std::iter::repeat("td"))) {
-            let cells: String = row.iter().map(|words| format!("<{cell}>{}</{cell}>", escaped(words))).collect();
-            self.html += &format!("<tr>{cells}</tr>\n");
-        }
-        self.html.push_str("</table>\n");
+        let cell = |index: usize, words: &str| html! { @if index == 0 { th { (words) } } @else { td { (words) } } };
+        self.parts.push(html! {
+            table { @for (index, row) in rows.iter().enumerate() { tr { @for words in row { (cell(index, words)) } } } }
+        });
     }
 
     pub(crate) fn plot(&mut self, plot: &Plot) {
-        self.html.push_str(&plot.svg());
+        self.parts.push(plot.svg());
     }
 
     pub(crate) fn street_plan(&mut self, plan: &StreetPlan) {
-        self.html.push_str(&plan.svg());
+        self.parts.push(PreEscaped(plan.svg()));
     }
 
-    pub(crate) fn finish(mut self) -> String {
-        self.html.push_str("</html>\n");
-        self.html
+    pub(crate) fn finish(self) -> String {
+        let body = html! { body { h1 { (self.title) } @for part in &self.parts { (part) } } };
+        kvarter_plots::page("en", &self.title, STYLE, &body)
     }
-}
-
-fn escaped(words: &str) -> String {
-    words.replace('&', "&amp;").replace('<', "&lt;").replace('>', "&gt;").replace('"', "&quot;")
 }
 
 #[cfg(test)]

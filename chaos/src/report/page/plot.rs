@@ -1,4 +1,5 @@
 //! The plots of latency and of readings per second. In their SVG, x is seconds and y is a percentage from the top.
+use kvarter_plots::{Axis, trace};
 use maud::{Markup, html};
 
 use crate::report::summary::grouped;
@@ -30,12 +31,8 @@ pub(super) fn latency(report: &Report, end_s: f64) -> Markup {
     }
     let latencies = report.expectations.iter().filter(|expectation| !matches!(expectation.key, "outage" | "recovery"));
     let limits: Vec<_> = latencies.filter_map(|expectation| Some((expectation, expectation.limit_ms?))).collect();
-    let exponent = |ms: f64| ms.max(LATENCY_FLOOR_MS).log10();
-    let exponents = LINES.iter().flat_map(values).chain(limits.iter().map(|&(_, ms)| ms)).map(exponent);
-    let bottom = exponents.clone().fold(f64::MAX, f64::min).floor();
-    let top = exponents.fold(bottom + 1.0, f64::max).ceil();
-    let y = |ms: f64| 100.0 * (top - exponent(ms)) / (top - bottom);
-    let decades = (-1..9).map(f64::from).filter(|decade| (bottom..=top).contains(decade));
+    let all = LINES.iter().flat_map(values).chain(limits.iter().map(|&(_, ms)| ms));
+    let y = Axis::logarithmic(all.map(|ms| ms.max(LATENCY_FLOOR_MS))).over(100.0, 0.0);
     html! {
         div.legend {
             b { "Latency" }
@@ -43,10 +40,10 @@ pub(super) fn latency(report: &Report, end_s: f64) -> Markup {
             @for (limit, ms) in &limits { span { i.line.limit.(limit.key) {} "limit for " (limit.title) ": " (span(*ms)) } }
         }
         div.plot.latency {
-            @for ms in decades.map(|decade| 10_f64.powf(decade)) { (grid_line(y(ms), &span(ms))) }
+            @for ms in y.ticks() { (grid_line(y.at(ms), &span(ms))) }
             svg viewBox={ "0 0 " (end_s) " 100" } preserveAspectRatio="none" role="img" aria-label="Latency" {
-                @for (limit, ms) in &limits { path.limit.(limit.key) d=(format!("M0 {:.1}H{end_s}", y(*ms))) {} }
-                @for line in &lines { path.(line.key) d=(path(&report.seconds, |second| (line.value)(second).map(y))) {} }
+                @for (limit, ms) in &limits { path.limit.(limit.key) d=(format!("M0 {:.1}H{end_s}", y.at(*ms))) {} }
+                @for line in &lines { path.(line.key) d=(path(&report.seconds, y, line.value)) {} }
             }
         }
     }
@@ -55,13 +52,13 @@ pub(super) fn latency(report: &Report, end_s: f64) -> Markup {
 pub(super) fn readings(report: &Report, end_s: f64) -> Markup {
     let half = report.seconds.iter().map(|second| second.readings).fold(1, u64::max).div_ceil(2);
     let step = half.next_multiple_of(10_u64.pow(half.ilog10()));
-    let y = |readings: u64| 100.0 - 50.0 * readings as f64 / step as f64;
+    let y = Axis::between(0.0, 2.0 * step as f64).over(100.0, 0.0);
     html! {
         div.legend { b { "Readings per second" } }
         div.plot {
-            @for readings in [0, step, 2 * step] { (grid_line(y(readings), &grouped(readings))) }
+            @for readings in [0, step, 2 * step] { (grid_line(y.at(readings as f64), &grouped(readings))) }
             svg viewBox={ "0 0 " (end_s) " 100" } preserveAspectRatio="none" role="img" aria-label="Readings per second" {
-                path.good d=(path(&report.seconds, |second| Some(y(second.readings)))) {}
+                path.good d=(path(&report.seconds, y, |second| Some(second.readings as f64))) {}
             }
         }
     }
@@ -71,23 +68,9 @@ fn grid_line(y: f64, label: &str) -> Markup {
     html! { div.grid style=(format!("top:{y:.1}%")) { span.label { (label) } } }
 }
 
-/// An interval without a value is a gap. A value between two gaps is a dash.
-fn path(seconds: &[Second], y: impl Fn(&Second) -> Option<f64>) -> String {
-    let length = seconds.len().div_ceil(INTERVALS).max(1);
-    let mut path = String::new();
-    let mut is_drawing = false;
-    for (index, interval) in seconds.chunks(length).enumerate() {
-        let points = (index * length..).zip(interval).filter_map(|(x, second)| Some((x, y(second)?)));
-        let highest = points.clone().min_by(|(_, a), (_, b)| a.total_cmp(b));
-        let lowest = points.max_by(|(_, a), (_, b)| a.total_cmp(b));
-        let mut extremes: Vec<_> = highest.into_iter().chain(lowest).collect();
-        extremes.sort_by_key(|&(x, _)| x);
-        extremes.dedup();
-        is_drawing &= !extremes.is_empty();
-        for (x, y) in extremes {
-            path += &if is_drawing { format!("L{x}.5 {y:.1}") } else { format!("M{x} {y:.1}h.5") };
-            is_drawing = true;
-        }
-    }
-    path
+/// An interval without a value is a gap. A value between two gaps is a dot.
+fn path(seconds: &[Second], y: Axis, value: impl Fn(&Second) -> Option<f64>) -> String {
+    let length = seconds.len().div_ceil(INTERVALS).max(1) as f64;
+    let points = (0..).zip(seconds).filter_map(|(index, second)| Some((f64::from(index), value(second)?)));
+    trace(&Vec::from_iter(points), |x| (x / length).floor() * length + 0.5, |value| y.at(value), length + 1.0)
 }

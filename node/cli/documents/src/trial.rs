@@ -10,10 +10,10 @@ mod tests;
 
 use kvarter_api::v1::{Kind, Trial, TrialPlan, TrialState};
 use kvarter_languages::{Language, text};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{Markup, html};
 
 use crate::district_titles::DistrictTitles;
-use crate::report::{Currency, NOT_COUNTED, STYLE, quantity, render};
+use crate::report::{Currency, NOT_COUNTED, quantity, render};
 pub use finding::{Finding, pairs_left_out, shows_difference, unit_of};
 
 /// `trial` has its blocks, and `kind` is that of its service. `kinds` has those of its meters.
@@ -31,44 +31,35 @@ pub fn html(
     let finding = Finding { trial, plan, kind, language, currency, district_titles };
     let conversion = currency.conversion(language).filter(|_| finding.shows_money());
     let kicker = if finding.result().is_some() { "trial-kicker" } else { "trial-kicker-unfinished" };
-    let page = html! {
-        (DOCTYPE)
-        html lang=(language.code()) {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (finding.title()) }
-                style { (PreEscaped(STYLE)) }
+    let body = html! {
+        body.measured.council {
+            header {
+                p { @if let Some(town) = town { (town) " · " } (text!(language, kicker)) }
+                h1 { (finding.title()) }
             }
-            body.measured.council {
-                header {
-                    p { @if let Some(town) = town { (town) " · " } (text!(language, kicker)) }
-                    h1 { (finding.title()) }
+            main {
+                (outcome(finding))
+                @if let Some(certainty) = finding.certainty() {
+                    h2 { (text!(language, "trial-how-sure")) }
+                    p { (certainty) " " (text!(language, "trial-season")) }
+                    (plot::interval(finding))
                 }
-                main {
-                    (outcome(finding))
-                    @if let Some(certainty) = finding.certainty() {
-                        h2 { (text!(language, "trial-how-sure")) }
-                        p { (certainty) " " (text!(language, "trial-season")) }
-                        (plot::interval(finding))
-                    }
-                    h2 { (text!(language, "trial-how-measured")) }
-                    p { (finding.method()) " " (finding.meters(kinds)) }
-                    (plot::blocks(finding))
-                    @if finding.result().is_some() {
-                        h2 { (text!(language, "trial-what-else")) }
-                        (side_effects(finding))
-                        p { (finding.remarks().join(" ")) }
-                    }
-                    p.method {
-                        (text!(language, "trial-source", name = &trial.name))
-                        @if let Some(conversion) = &conversion { " " (conversion) }
-                    }
+                h2 { (text!(language, "trial-how-measured")) }
+                p { (finding.method()) " " (finding.meters(kinds)) }
+                (plot::blocks(finding))
+                @if finding.result().is_some() {
+                    h2 { (text!(language, "trial-what-else")) }
+                    (side_effects(finding))
+                    p { (finding.remarks().join(" ")) }
+                }
+                p.method {
+                    (text!(language, "trial-source", name = &trial.name))
+                    @if let Some(conversion) = &conversion { " " (conversion) }
                 }
             }
         }
     };
-    render(page)
+    render(language, &finding.title(), "", &body)
 }
 
 pub(crate) fn article(finding: Finding<'_>) -> Markup {

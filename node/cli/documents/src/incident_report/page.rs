@@ -2,7 +2,7 @@
 
 use kvarter_languages::text;
 use kvarter_records::kinds::incident::CLOSED_AT;
-use maud::{DOCTYPE, PreEscaped, html};
+use maud::html;
 
 use super::IncidentReport;
 
@@ -18,28 +18,19 @@ pub fn html(report: &IncidentReport) -> String {
     let number = report.incident.local_name().trim_start_matches("incident-");
     let kicker = text!(report.language, "incident-title", number = number);
     let caution = text!(report.language, "incident-provisional");
-    let page = html! {
-        (DOCTYPE)
-        html lang=(report.language.code()) {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (kicker) ": " (report.cause()) }
-                style { (PreEscaped(STYLE)) }
-            }
-            body {
-                header { p { (kicker) } h1 { (report.cause()) } }
-                @if !report.incident.has(CLOSED_AT) { p.caution { (caution) } }
-                table { @for (label, value) in report.facts() { tr { th scope="row" { (label) } td { (value) } } } }
-                @for section in report.sections() {
-                    h2 { (section.title) }
-                    table {
-                        thead { tr { @for title in section.heading { th scope="col" { (title) } } } }
-                        tbody { @for row in section.rows { tr { @for cell in row { td { (cell) } } } } }
-                    }
+    let body = html! {
+        body {
+            header { p { (kicker) } h1 { (report.cause()) } }
+            @if !report.incident.has(CLOSED_AT) { p.caution { (caution) } }
+            table { @for (label, value) in report.facts() { tr { th scope="row" { (label) } td { (value) } } } }
+            @for section in report.sections() {
+                h2 { (section.title) }
+                table {
+                    thead { tr { @for title in section.heading { th scope="col" { (title) } } } }
+                    tbody { @for row in section.rows { tr { @for cell in row { td { (cell) } } } } }
                 }
             }
         }
     };
-    page.into_string()
+    kvarter_plots::page(report.language.code(), &format!("{kicker}: {}", report.cause()), STYLE, &body)
 }

@@ -2,16 +2,15 @@
 
 use kvarter_languages::{Language, text};
 use kvarter_model::CITY;
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use kvarter_plots::Axis;
+use maud::{Markup, html};
 
 use super::baselines::Comparison;
 use super::gains::{Account, Gain, Report, Service};
 use super::indicators::Indicator;
 use super::measured;
-use super::plot::{self, Bar, Scale};
+use super::plot::{self, Bar};
 use super::words::{MINUS, NOT_COUNTED, Words, format_amount};
-
-pub const STYLE: &str = include_str!("page.css");
 
 /// Rows of a service's table of districts. The last one sums up all that remain.
 const DISTRICT_ROWS: usize = 12;
@@ -20,33 +19,26 @@ pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
     let words = Words { report, language };
     let title = text!(language, "report-title", month = report.period.title(language));
     let kicker = if report.period.is_year() { "report-kicker-year" } else { "report-kicker" };
-    let page = html! {
-        (DOCTYPE)
-        html lang=(language.code()) {
-            head {
-                meta charset="utf-8";
-                meta name="viewport" content="width=device-width, initial-scale=1";
-                title { (title) }
-                style { (PreEscaped(STYLE)) }
+    let body = html! {
+        body {
+            header {
+                p { @if let Some(town) = town { (town) " · " } (text!(language, kicker)) }
+                h1 { (title) }
             }
-            body {
-                header {
-                    p { @if let Some(town) = town { (town) " · " } (text!(language, kicker)) }
-                    h1 { (title) }
-                }
-                main {
-                    (totals(words)) (measured::section(words)) (accounts(words))
-                    (indicators(words)) (absences(words)) (notes(words))
-                }
+            main {
+                (totals(words)) (measured::section(words)) (accounts(words))
+                (indicators(words)) (absences(words)) (notes(words))
             }
         }
     };
-    render(page)
+    render(language, &title, "", &body)
 }
 
-/// With a no-break space before each percent sign, since many are inside the texts of catalogues and kinds.
-pub fn render(page: Markup) -> String {
-    page.into_string().replace(" %", "\u{a0}%")
+/// A page in the style of the report, with the rules of `more_style`. Each percent sign gets a no-break space here,
+/// since many are inside the texts of catalogues and kinds.
+pub fn render(language: Language, title: &str, more_style: &str, body: &Markup) -> String {
+    kvarter_plots::page(language.code(), title, &[include_str!("page.css"), more_style].concat(), body)
+        .replace(" %", "\u{a0}%")
 }
 
 fn totals(words: Words<'_>) -> Markup {
@@ -121,7 +113,7 @@ fn account(words: Words<'_>, account: Account) -> Option<Markup> {
         return None;
     }
     let (rough, summed): (Vec<_>, Vec<_>) = gains.into_iter().partition(|(service, _)| service.is_rough());
-    let scale = Scale::of(summed.iter().filter_map(|(_, gain)| gain.money));
+    let scale = Axis::tight(summed.iter().filter_map(|(_, gain)| gain.money));
     let total = words.report.total(account);
     let total_name = match account {
         Account::Achieved => text!(language, "report-total-achieved"),
@@ -260,7 +252,7 @@ fn districts(words: Words<'_>, service: &Service, total: Gain, account: Account)
     };
     let cells =
         |gain: Gain, days| shown([days, words.co2(gain), words.money(gain), words.amount(service, gain.amount)]);
-    let scale = Scale::of(rows.iter().map(|(_, gain, _)| gain.amount));
+    let scale = Axis::tight(rows.iter().map(|(_, gain, _)| gain.amount));
     let headings = ["report-days-with-data", "report-co2", "report-money", "report-gain"].map(|id| text!(language, id));
     html! {
         table.districts {

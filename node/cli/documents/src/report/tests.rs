@@ -4,7 +4,6 @@ use kvarter_api::v1::{Attribute, GainBaseline};
 use kvarter_import::sheet::Dialect;
 use kvarter_languages::test_harness::{language, untranslated};
 
-use super::plot::Scale;
 use super::test_harness::{add, loss_and_advice, month, report, service, year};
 use super::*;
 
@@ -254,14 +253,6 @@ fn a_gain_is_the_same_number_as_in_the_headline_of_its_service() {
     for amount in [0.183, 3.325, 46.62, 121.4] {
         assert_eq!(english(&report).amount(lamps, amount), kvarter_api::headline_text(&lamps.kind, amount));
     }
-}
-
-#[test]
-fn an_axis_has_round_ends_and_includes_zero() {
-    let axis = |values: &[f64]| Scale::of(values.iter().copied()).rounded();
-    assert_eq!(axis(&[120.0, 730.0]), (Scale { low: 0.0, high: 800.0 }, 200.0));
-    assert_eq!(axis(&[-3.0, 12.0]), (Scale { low: -5.0, high: 15.0 }, 5.0));
-    assert_eq!(axis(&[0.0]), (Scale { low: 0.0, high: 1.0 }, 0.5));
 }
 
 #[test]

@@ -3,11 +3,11 @@
 use kvarter_api::v1::{TrialBlock, TrialControl, TrialMeasure};
 use kvarter_kit::time;
 use kvarter_languages::text;
+use kvarter_plots::{Axis, picture, tenths};
 use maud::{Markup, html};
 
 use super::Finding;
 use super::finding::disturbs;
-use crate::report::Scale;
 
 /// Sizes and margins, in pixels of a page that is as wide as A4.
 const WIDTH: f64 = 680.0;
@@ -27,26 +27,18 @@ pub(super) fn interval(finding: Finding<'_>) -> Markup {
     let Some(gain) = finding.main_gain() else { return html! {} };
     let language = finding.language;
     let values = [gain.low_per_day, gain.per_day, gain.high_per_day].map(|it| finding.converted(gain.measure(), it));
-    let (scale, step) = Scale::of(values.into_iter()).rounded();
-    let x = |value: f64| tenths(MARGIN + scale.share(value) * (WIDTH - 2.0 * MARGIN));
-    let [low, middle, high] = values.map(x);
+    let x = Axis::linear(values).over(MARGIN, WIDTH - MARGIN);
+    let [low, middle, high] = values.map(|value| x.at(value));
     let bottom = INTERVAL_HEIGHT - AXIS_HEIGHT;
     let caption = text!(language, "trial-plot-interval", unit = finding.unit(gain.measure()));
     let label = format!("{caption}: {}", finding.range(gain));
-    html! {
-        figure {
-            figcaption { (caption) }
-            svg viewBox=(format!("0 0 {WIDTH} {INTERVAL_HEIGHT}")) role="img" aria-label=(label) {
-                @for (tick, number) in scale.ticks(step, language) {
-                    path class="grid" d=(format!("M{} 0V{bottom}", x(tick))) {}
-                    text x=(x(tick)) y=(INTERVAL_HEIGHT - 3.0) { (number) }
-                }
-                path class="zero" d=(format!("M{} 0V{bottom}", x(0.0))) {}
-                path class="range" d=(format!("M{low} {INTERVAL_Y}H{high}")) {}
-                circle class="gain" cx=(middle) cy=(INTERVAL_Y) r="7" {}
-            }
-        }
-    }
+    let shapes = html! {
+        (x.columns(0.0, bottom, |tick, decimals| language.number(tick, decimals)))
+        path.zero d={ "M" (x.at(0.0)) " 0V" (bottom) } {}
+        path.range d={ "M" (low) " " (INTERVAL_Y) "H" (high) } {}
+        circle.gain cx=(middle) cy=(INTERVAL_Y) r="7" {}
+    };
+    html! { figure { figcaption { (caption) } (picture(WIDTH, INTERVAL_HEIGHT, &label, &shapes)) } }
 }
 
 /// A bar for each block that has ended, on an axis with room for all.
@@ -59,20 +51,17 @@ pub(super) fn blocks(finding: Finding<'_>) -> Markup {
         Some(finding.converted(measure, counted?) / f64::from(plan.measured_days.max(1)))
     };
     let values: Vec<Option<f64>> = trial.blocks.iter().map(per_day).collect();
-    let (scale, step) = Scale::of(values.iter().flatten().copied()).rounded();
-    let bottom = BLOCKS_HEIGHT - AXIS_HEIGHT;
-    let y = |value: f64| tenths(bottom - scale.share(value) * (bottom - BLOCKS_TOP));
+    let y = Axis::linear(values.iter().flatten().copied()).over(BLOCKS_HEIGHT - AXIS_HEIGHT, BLOCKS_TOP);
     let width = (WIDTH - MARGIN) / f64::from(2 * plan.pairs).max(values.len() as f64);
     let bar = |index: usize, block: &TrialBlock| {
         let left = MARGIN + index as f64 * width;
         let Some(value) = values[index] else {
-            return html! { text x=(tenths(left + width / 2.0)) y=(y(0.0) - 3.0) { "×" } };
+            return html! { text x=(tenths(left + width / 2.0)) y=(y.at(0.0) - 3.0) { "×" } };
         };
         let control = if block.control() == TrialControl::Service { "gain" } else { "previous" };
         let class = if block.left_out { format!("{control} left-out") } else { control.to_owned() };
         let x = tenths(left + width * (1.0 - BAR_SHARE) / 2.0);
-        let top = y(value.max(0.0));
-        let height = tenths((y(value) - y(0.0)).abs());
+        let (top, height) = y.bar(value);
         html! {
             rect class=(class) x=(x) y=(top) width=(tenths(width * BAR_SHARE)) height=(height) {}
             @if block.marks().any(disturbs) { text x=(tenths(left + width / 2.0)) y=(top - 1.0) { "*" } }
@@ -81,6 +70,12 @@ pub(super) fn blocks(finding: Finding<'_>) -> Markup {
     let caption = text!(language, "trial-plot-blocks", unit = finding.unit(measure));
     let first_day = finding.date(time::from_message(begin));
     let last_day = trial.end_time.map(|end| finding.date(time::from_message(end))).unwrap_or_default();
+    let shapes = html! {
+        (y.rows(MARGIN, WIDTH, |tick, decimals| language.number(tick, decimals)))
+        @for (index, block) in trial.blocks.iter().enumerate() { (bar(index, block)) }
+        text.first x=(MARGIN) y=(BLOCKS_HEIGHT - 3.0) { (first_day) }
+        text.last x=(WIDTH) y=(BLOCKS_HEIGHT - 3.0) { (last_day) }
+    };
     html! {
         figure {
             figcaption {
@@ -90,15 +85,7 @@ pub(super) fn blocks(finding: Finding<'_>) -> Markup {
                     span class="key" {} (text!(language, "trial-service"))
                 }
             }
-            svg viewBox=(format!("0 0 {WIDTH} {BLOCKS_HEIGHT}")) role="img" aria-label=(caption) {
-                @for (tick, number) in scale.ticks(step, language) {
-                    path class="grid" d=(format!("M{MARGIN} {}H{WIDTH}", y(tick))) {}
-                    text class="tick" x=(MARGIN - 6.0) y=(y(tick)) { (number) }
-                }
-                @for (index, block) in trial.blocks.iter().enumerate() { (bar(index, block)) }
-                text class="first" x=(MARGIN) y=(BLOCKS_HEIGHT - 3.0) { (first_day) }
-                text class="last" x=(WIDTH) y=(BLOCKS_HEIGHT - 3.0) { (last_day) }
-            }
+            (picture(WIDTH, BLOCKS_HEIGHT, &caption, &shapes))
             small.marks { @for id in legend(&trial.blocks, &values) { span { (text!(language, id)) } " " } }
         }
     }
@@ -113,9 +100,4 @@ fn legend(blocks: &[TrialBlock], values: &[Option<f64>]) -> Vec<&'static str> {
         ("trial-plot-no-data", values.contains(&None)),
     ];
     signs.into_iter().filter(|(_, is_used)| *is_used).map(|(id, _)| id).collect()
-}
-
-/// Of a pixel, which keeps the page short.
-fn tenths(pixels: f64) -> f64 {
-    (pixels * 10.0).round() / 10.0
 }
