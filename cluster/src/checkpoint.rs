@@ -12,13 +12,11 @@ use std::collections::BTreeMap;
 use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use bytes::Bytes;
 use parking_lot::{Mutex, MutexGuard};
 use prost::Message as _;
 
-use crate::meta::JOURNAL_VERSION;
 use crate::raft::{self, LogId, StoredMembership};
 use crate::{Batch, Database, DatabaseError, LogIndex, Page, PageId, ShardId, Storage, wire};
 use journal::Journal;
@@ -41,7 +39,6 @@ pub enum CheckpointError {
 pub(crate) struct CheckpointStore {
     pub(crate) storage: Arc<dyn Storage>,
     opened: Arc<Mutex<Opened>>,
-    is_journal_allowed: Arc<AtomicBool>,
     directory: PathBuf,
 }
 
@@ -50,24 +47,6 @@ struct Opened {
     /// For each shard, an index of the parts into which its checkpoint's pages are split in the database. A shard has
     /// an entry once this process has read or written its checkpoint.
     parts: BTreeMap<ShardId, Parts>,
-}
-
-/// Collects changes to one database tree, which take effect atomically.
-enum Transaction<'a> {
-    Journal(Journal<'a>),
-    /// A single database batch, as used before [`JOURNAL_VERSION`]. The database needs several times the batch's size
-    /// in memory.
-    Batch(Batch),
-}
-
-impl Transaction<'_> {
-    fn append(&mut self, changes: Batch) -> io::Result<()> {
-        match self {
-            Self::Journal(journal) => journal.append(changes)?,
-            Self::Batch(batch) => batch.extend(changes),
-        }
-        Ok(())
-    }
 }
 
 /// The state of a replica, as read from its checkpoint.
@@ -103,12 +82,7 @@ impl CheckpointStore {
             reason: error.to_string(),
         })?;
         let opened = Arc::new(Mutex::new(Opened { database, parts: BTreeMap::new() }));
-        Ok(Self { storage, opened, is_journal_allowed: Arc::default(), directory: directory.to_owned() })
-    }
-
-    /// Notes the cluster's version, which decides how checkpoints are written from now on.
-    pub(crate) fn set_version(&self, version: u32) {
-        self.is_journal_allowed.store(version >= JOURNAL_VERSION, Ordering::Relaxed);
+        Ok(Self { storage, opened, directory: directory.to_owned() })
     }
 
     /// Moves the last checkpoint from the journal into the database, if it is not there yet. Blocks the thread.
@@ -188,7 +162,7 @@ impl CheckpointStore {
         header.sum = Some(parts.sum());
         header.bytes = Some(checkpoint_bytes);
         transaction.append(vec![(HEADER_KEY.to_vec(), Some(header.encode_to_vec()))])?;
-        commit(&*opened.database, shard, transaction)?;
+        transaction.commit()?;
         opened.parts.insert(shard, parts);
         Ok(Written { bytes, checkpoint_bytes })
     }
@@ -223,7 +197,7 @@ impl CheckpointStore {
         }
         let mut transaction = self.begin(shard)?;
         transaction.append(removals)?;
-        commit(&*opened.database, shard, transaction)
+        Ok(transaction.commit()?)
     }
 
     /// Reads the checkpoint of `shard`, if there is one. Blocks the thread.
@@ -281,27 +255,12 @@ impl CheckpointStore {
         Ok(opened)
     }
 
-    fn begin(&self, shard: ShardId) -> io::Result<Transaction<'_>> {
-        if self.is_journal_allowed.load(Ordering::Relaxed) {
-            Journal::create(&*self.storage, &self.directory, tree_name(shard)).map(Transaction::Journal)
-        } else {
-            Ok(Transaction::Batch(Batch::new()))
-        }
+    fn begin(&self, shard: ShardId) -> io::Result<Journal<'_>> {
+        Journal::create(&*self.storage, &self.directory, tree_name(shard))
     }
 
     fn failed(&self, error: &dyn std::fmt::Display) -> CheckpointError {
         CheckpointError::Storage { path: self.directory.display().to_string(), reason: error.to_string() }
-    }
-}
-
-/// Commits `transaction`. Its changes are durable on return.
-fn commit(database: &dyn Database, shard: ShardId, transaction: Transaction<'_>) -> Result<(), DatabaseError> {
-    match transaction {
-        Transaction::Journal(journal) => Ok(journal.commit()?),
-        Transaction::Batch(batch) => {
-            database.tree(&tree_name(shard))?.apply(batch)?;
-            database.flush()
-        }
     }
 }
 

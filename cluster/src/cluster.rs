@@ -11,6 +11,7 @@
 //! - `cluster/health.rs`: which links and replicas of the cluster work
 //! - `cluster/local_replicas.rs`, `cluster/opening.rs`: which groups are open here, and how one is opened
 //! - `cluster/latest_meta.rs`, `cluster/reach.rs`: the meta group's state and the shards' leaders across broken links
+//! - `cluster/migration.rs`: a cluster whose version is too low for this release
 //! - `cluster/moves.rs`: changes of the groups' members
 //! - `cluster/progress.rs`: detection of work that hangs
 //! - `cluster/rebuild.rs`: replacement of a node whose disk has gone back in time
@@ -28,6 +29,7 @@ mod identity;
 mod joining;
 mod latest_meta;
 mod local_replicas;
+mod migration;
 mod moves;
 mod naming;
 mod opening;
@@ -133,8 +135,7 @@ impl Cluster {
         meta.next_version(|node| self.core.peers.version(node)).is_some()
     }
 
-    /// Returns the release number that `node` last reported. It is empty if the node has not answered, or is older than
-    /// 0.2.0.
+    /// Returns the release number that `node` last reported. It is empty if the node has not answered.
     pub fn release(&self, node: NodeId) -> String {
         self.core.peers.release(node)
     }

@@ -19,7 +19,6 @@ use rand::{RngExt as _, SeedableRng as _};
 
 use crate::checkpoint::CheckpointStore;
 use crate::log::{GroupLog, LogError, LogStore, Sizes};
-use crate::meta::VERSION_MAX;
 use crate::raft::{Entry, LogId, Payload, StoredMembership, Vote};
 use crate::state::state_hash;
 use crate::store_tests::{Payloads, append, log_id};
@@ -147,8 +146,6 @@ impl Workload {
             Ok(())
         });
         let (log, checkpoints) = open(&storage).unwrap();
-        // Even seeds write checkpoints without a journal, as the oldest cluster version does.
-        checkpoints.set_version(if seed.is_multiple_of(2) { 1 } else { VERSION_MAX });
         let groups = (1..).map(ShardId).take(GROUPS).map(|shard| Group {
             shard,
             log: log.group(shard).unwrap(),

@@ -40,7 +40,7 @@ pub use feed::{FeedEntry, FeedError, FeedReader};
 pub use health::{BrokenLink, ClusterHealth, ShardHealth, SlowLink};
 pub use id::{ClusterId, DiskId, LogIndex, NodeId, ShardId, Term};
 pub use log::LogError;
-pub use meta::{MetaError, MetaView, NodeRecord, Phase, ShardRecord, VERSION_MAX};
+pub use meta::{MetaError, MetaView, NodeRecord, Phase, ShardRecord, VERSION_MAX, VERSION_MIN};
 pub use opaque::Opaque;
 pub use page::{Page, PageContent, PageId, PageTable};
 pub use peer::server::PeerHandler;

@@ -30,18 +30,9 @@ pub(crate) use encoding::{node_from_wire, node_to_wire};
 /// write such data only if [`MetaView::version`] allows it: the cluster's version rises once every member supports the
 /// new one.
 pub const VERSION_MAX: u32 = 13;
-/// From this cluster version on, nodes may have names, and their records may change.
-pub(crate) const VERSION_NAMES: u32 = 7;
-/// From this cluster version on, nodes periodically rewrite their files to remove deleted data.
-pub(crate) const SCRUB_VERSION: u32 = 9;
-/// From this cluster version on, checkpoints are written through a journal.
-pub(crate) const JOURNAL_VERSION: u32 = 10;
-/// From this cluster version on, the meta group stores the last time on which the clocks agreed, to detect clock jumps.
-pub(crate) const TIME_VERSION: u32 = 11;
-/// From this cluster version on, a node's record includes the name of its machine.
-pub(crate) const MACHINE_VERSION: u32 = 11;
-/// From this cluster version on, the replication factor can rise.
-const REPLICATION_VERSION: u32 = 12;
+/// The lowest cluster version at which the application runs, which is that of release 0.3.0. See
+/// `cluster/migration.rs` for a cluster with a lower one.
+pub const VERSION_MIN: u32 = 12;
 /// Nodes that support this cluster version read the documents in the entry that forms a cluster.
 pub(crate) const FIRST_DOCUMENTS_VERSION: u32 = 13;
 
@@ -178,10 +169,10 @@ impl MetaView {
     }
 
     /// Returns the replication factor to which the cluster should rise: the lowest that its staying members have
-    /// `configured`, if that is higher and the cluster version allows it.
+    /// `configured`, if that is higher.
     pub(crate) fn next_replication_factor(&self, configured: impl Fn(NodeId) -> u32) -> Option<u32> {
         let lowest = self.staying().map(|node| configured(node.id)).min()?;
-        (lowest as usize > self.replication_factor() && self.version() >= REPLICATION_VERSION).then_some(lowest)
+        (lowest as usize > self.replication_factor()).then_some(lowest)
     }
 
     /// Returns the cluster version. Data in the formats of this version may be written, since every member can read it.

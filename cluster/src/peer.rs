@@ -313,20 +313,15 @@ impl Peers {
         self.with_peer(node, |peer| peer.channel.clone()).map(client_on)
     }
 
-    /// Returns the shared stream for application calls to `node`. If the node's program does not support shared
-    /// streams, returns a new stream for a single call.
+    /// Returns the shared stream for application calls to `node`.
     pub(crate) fn line(&self, node: NodeId) -> Result<Arc<Line>, Status> {
         self.refuse_if_reverted()?;
         let line = self.with_peer(node, |peer| peer.line.lock().clone())?;
         if let Some(line) = line.filter(|line| line.is_open()) {
             return Ok(line);
         }
-        let takes_many = self.with_peer(node, Known::takes_many_calls)?;
-        let calls_max = if takes_many { usize::MAX } else { 1 };
-        let line = Arc::new(Line::open(self.routed_client(node)?, calls_max, |calls| self.request(node, None, calls)));
-        if takes_many {
-            self.with_peer(node, |peer| *peer.line.lock() = Some(Arc::clone(&line)))?;
-        }
+        let line = Arc::new(Line::open(self.routed_client(node)?, |calls| self.request(node, None, calls)));
+        self.with_peer(node, |peer| *peer.line.lock() = Some(Arc::clone(&line)))?;
         Ok(line)
     }
 

@@ -224,11 +224,6 @@ impl Replica {
         *fresh = (*fresh).max(reached_at);
     }
 
-    /// Marks the replica's staleness as unknown, because its leader sends no staleness reports.
-    pub(crate) fn clear_freshness(&self) {
-        *self.fresh.lock() = None;
-    }
-
     fn apply_payload(&self, log_id: LogId, payload: &raft::Payload) -> io::Result<()> {
         let index = LogIndex(log_id.index());
         // Turn a panic into an error, since the Raft library would report it as a normal stop.

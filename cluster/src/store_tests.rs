@@ -76,7 +76,6 @@ where
         let (storage, path, directory) = self.0();
         let log = LogStore::open(Arc::clone(&storage), &path.join("log"), 1 << 30).unwrap();
         let checkpoints = CheckpointStore::open(storage, &path.join("state")).unwrap();
-        checkpoints.set_version(u32::MAX);
         let group = log.group(SHARD).unwrap();
         let replica = Replica::open::<Payloads>(SHARD, checkpoints).unwrap();
         Ok(((log, directory), group, ReplicaStore(replica)))
@@ -356,7 +355,6 @@ fn checkpoints_through_the_journal_are_read_from_the_real_database_before_and_af
     let directory = tempfile::tempdir().unwrap();
     let journal = directory.path().join("state.journal");
     let store = CheckpointStore::open(disk(), &directory.path().join("state")).unwrap();
-    store.set_version(u32::MAX);
     let stored = || {
         let restored = Payloads::restore(&mut store.read(SHARD).unwrap().unwrap().pages.into_iter()).unwrap();
         crate::state::state_hash(&restored.pages())

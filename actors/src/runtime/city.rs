@@ -15,7 +15,7 @@ use jiff::tz::TimeZone;
 use kvarter_access::Rights;
 use kvarter_cluster::{Cluster, LogIndex, NodeId, ShardId, View};
 use kvarter_conventions::DistrictName;
-use tokio::sync::{OwnedSemaphorePermit, Semaphore, watch};
+use tokio::sync::{OwnedSemaphorePermit, Semaphore, SetOnce, watch};
 use tokio_util::sync::CancellationToken;
 use tokio_util::task::TaskTracker;
 
@@ -24,8 +24,7 @@ use crate::message::{self, Failure, FailureReason};
 use crate::runtime::shard::{CommandEnd, CommandObserver, NodeCounters, ProposalEnd, Proposals, Refusals, tick_period};
 use crate::runtime::supervision::ActorStatus;
 use crate::twins::explainer::Explainer;
-use crate::version::CONNECTIONS_VERSION;
-use crate::{Catalog, ConnectionNumber, Criticality, DeviceNumber, Kind, Limits, ShardCounters, ShardState, StreamId};
+use crate::{Catalog, Criticality, DeviceNumber, Kind, Limits, ShardCounters, ShardState, StreamId};
 use kvarter_control::{Definition, Forecast, Reach};
 
 mod answer;
@@ -37,6 +36,7 @@ mod forwarding;
 mod identity;
 mod kinds;
 mod mailbox;
+mod migration;
 mod moves;
 mod orphans;
 mod peer_service;
@@ -122,6 +122,8 @@ pub(crate) struct Inner {
     /// Each cluster version has its own built-in device kinds. This is the highest version whose kinds have been stored
     /// in the meta group, the Raft group for cluster-wide data.
     kinds_loaded: watch::Receiver<u32>,
+    /// Set once the start-up barrier is open (`city/migration.rs`).
+    barrier: SetOnce<()>,
     pub(crate) forecast: watch::Receiver<Arc<Forecast>>,
     explainer: watch::Sender<Arc<Explainer>>,
     pub(crate) mailboxes: Mailboxes,
@@ -148,8 +150,8 @@ pub struct City {
 
 /// Methods return boxed futures, so they are compiled once, here, and not again in each crate that awaits them.
 impl City {
-    /// Starts the actors of every shard that this node leads, now and later, and loads the built-in kinds into the meta
-    /// group. The peer handler must be passed to `Cluster::start` before: see [`PeerService`].
+    /// Loads the built-in kinds into the meta group, and then starts the actors of every shard that this node leads, now
+    /// and later. The peer handler must be passed to `Cluster::start` before: see [`PeerService`].
     pub fn start(cluster: Arc<Cluster>, peer_service: &PeerService, mut config: CityConfig) -> City {
         config.services.push(Definition::of::<Alarms>());
         let (tasks, stop) = (TaskTracker::new(), CancellationToken::new());
@@ -176,6 +178,7 @@ impl City {
             limits,
             catalog,
             kinds_loaded,
+            barrier: SetOnce::new(),
             forecast,
             explainer: watch::Sender::new(Arc::new(explainer)),
             mailboxes: Mailboxes::default(),
@@ -193,9 +196,11 @@ impl City {
             stop,
         });
         peer_service.open(&inner);
-        inner.tasks.spawn(Arc::clone(&inner).keep_all());
-        inner.tasks.spawn(Arc::clone(&inner).follow_forecast(new_forecast));
-        City { inner }
+        let city = City { inner: Arc::clone(&inner) };
+        inner.tasks.spawn(Arc::clone(&inner).open_barrier());
+        inner.tasks.spawn(city.after_barrier(Arc::clone(&inner).keep_all()));
+        inner.tasks.spawn(city.after_barrier(Arc::clone(&inner).follow_forecast(new_forecast)));
+        city
     }
 
     /// Streams expire after this time without use.
@@ -326,13 +331,6 @@ impl City {
     /// Starts or ends draining `node`: see [`Cluster::set_drained`]. Idempotent.
     pub fn drain(&self, node: NodeId, is_drained: bool, deadline: Duration) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move { self.inner.drain(node, is_drained, deadline).await })
-    }
-
-    /// Returns `connection`, the number that a gateway increments at each reconnect. Returns
-    /// `ConnectionNumber::UNCOUNTED` instead until all nodes have been upgraded to support such numbers.
-    pub fn counted(&self, connection: ConnectionNumber) -> ConnectionNumber {
-        let is_known = self.inner.cluster.meta().version() >= CONNECTIONS_VERSION;
-        if is_known { connection } else { ConnectionNumber::UNCOUNTED }
     }
 
     /// Delivers messages for `stream` to this node until the mailbox is dropped. Closes an older mailbox of the stream.

@@ -43,7 +43,7 @@ async fn a_hold_survives_a_restart_of_all_nodes_and_any_node_ends_it() {
     eventually("the hold", async || city.cluster().meta().is_version_held()).await;
     eventually("a peer's release", async || city.cluster().release(NodeId(2)) == env!("CARGO_PKG_VERSION")).await;
     for _ in 0..2 {
-        city.finish_upgrade(Duration::from_secs(5), Writes::default()).await.unwrap();
+        city.finish_upgrade(Duration::from_secs(5)).await.unwrap();
         assert!(!city.cluster().meta().is_version_held());
     }
     let by_an_engineer = city.put_kind(Kind::clone(catalog.kind(HOLD_KIND).unwrap()), Writes::default()).await;
@@ -71,7 +71,7 @@ async fn a_long_hold_ends_with_the_new_kinds_at_once_although_other_documents_ch
         }
     };
     let began = Instant::now();
-    let (finished, ()) = tokio::join!(city.finish_upgrade(Duration::from_secs(10), Writes::default()), other_changes);
+    let (finished, ()) = tokio::join!(city.finish_upgrade(Duration::from_secs(10)), other_changes);
     finished.unwrap();
     assert!(began.elapsed() < Duration::from_secs(2), "{:?}", began.elapsed());
     assert_eq!(city.catalog().borrow().kinds().count(), Catalog::built_in().kinds().count());

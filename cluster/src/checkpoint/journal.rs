@@ -16,7 +16,7 @@
 //! be durable, and its own flush does not make it so.
 //!
 //! The file is a sequence of `JournalBatch` messages. Each is preceded by its length and its XXH3 checksum, both of 8
-//! bytes, little-endian. Before cluster version 10 no journal is written, since older programs would ignore it.
+//! bytes, little-endian.
 //!
 //! # Invariants
 //!

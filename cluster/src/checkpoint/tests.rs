@@ -27,9 +27,7 @@ impl crate::PageContent for Content {
 
 fn open(storage: &MemoryStorage) -> CheckpointStore {
     storage.create_directory(Path::new("/node")).unwrap();
-    let store = CheckpointStore::open(Arc::new(storage.clone()), Path::new(DIRECTORY)).unwrap();
-    store.set_version(JOURNAL_VERSION);
-    store
+    CheckpointStore::open(Arc::new(storage.clone()), Path::new(DIRECTORY)).unwrap()
 }
 
 /// Returns the table after the entry at `index` has changed all pages. There are enough pages for two batches of a
@@ -108,7 +106,7 @@ fn a_crash_at_any_step_leaves_the_old_checkpoint_or_the_new_one_and_no_journal()
 }
 
 #[test]
-fn incremental_checkpoints_equal_the_state_across_restarts_and_versions() {
+fn incremental_checkpoints_equal_the_state_across_restarts() {
     let mut random = StdRng::seed_from_u64(1);
     let mut storage = MemoryStorage::new();
     let mut store = open(&storage);
@@ -122,7 +120,6 @@ fn incremental_checkpoints_equal_the_state_across_restarts_and_versions() {
                 table.page_mut(number, LogIndex(index)).0 = vec![random.random(); random.random_range(1..20_000)];
             }
         }
-        store.set_version(JOURNAL_VERSION - random.random_range(0..2));
         let written = write(&store, index, &table);
         let copy = storage.copy();
         let reader = open(&copy);
@@ -193,15 +190,6 @@ fn scrubbing_and_forgetting_leave_no_journal() {
     write(&store, 2, &table(2));
     store.forget(SHARD).unwrap();
     assert_eq!(storage.crash(1).used(), 0);
-}
-
-#[test]
-fn a_cluster_with_older_programs_gets_no_journal() {
-    let storage = MemoryStorage::new();
-    let store = open(&storage);
-    store.set_version(JOURNAL_VERSION - 1);
-    write(&store, 1, &table(1));
-    assert!(!has_journal(&storage));
 }
 
 #[test]

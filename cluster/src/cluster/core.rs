@@ -131,7 +131,6 @@ impl Core {
         opening.complete(&stored, &peers.nodes()).await;
         let meta = opening.start(stored).await?;
         meta_client.open(meta.clone());
-        checkpoints.set_version(meta.meta().version());
         let core = Arc::new(Self {
             config,
             opening,

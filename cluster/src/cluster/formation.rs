@@ -12,7 +12,7 @@ use openraft::{EntryPayload, RaftLogReader as _};
 use prost::Message as _;
 
 use super::joining::LoggedReason;
-use super::{Core, StartError, Who, identity, latest_meta, local_replicas, moves};
+use super::{Core, StartError, Who, identity, latest_meta, local_replicas, migration, moves};
 use crate::meta::{FIRST_DOCUMENTS_VERSION, MetaView, VERSION_MAX};
 use crate::peer::{Expulsion, Own, is_final};
 use crate::shard::Raft;
@@ -41,6 +41,7 @@ pub(super) async fn join_or_form(core: &Arc<Core>) -> Result<(), StartError> {
         tracing::warn!(factor, configured, "`cluster.replication_factor` is ignored: it can only be raised");
     }
     check_still_member(core).await?;
+    migration::refuse_older_peers(core).await?;
     local_replicas::settle(core, &view).await
 }
 

@@ -14,7 +14,7 @@ use super::joining::{LoggedReason, fraction, learn};
 use super::{ClusterConfig, Core, InitialNode, StartError, Who};
 use crate::checkpoint::CheckpointStore;
 use crate::log::LogStore;
-use crate::meta::{MACHINE_VERSION, MetaView};
+use crate::meta::MetaView;
 use crate::peer::Peers;
 use crate::ports::storage::off_threads;
 use crate::wire::meta_change::Change;
@@ -164,8 +164,6 @@ pub(super) async fn drop_what_is_left(log: &LogStore, checkpoints: &CheckpointSt
 pub(super) async fn report_location(core: Arc<Core>) {
     let mut views = core.meta_view.subscribe();
     loop {
-        // Do not check here whether the cluster version allows this change, but leave that to the leader. The local
-        // version may be outdated, since this node receives no entries while its recorded address is wrong.
         let is_wrong = is_outdated(&views.borrow_and_update(), core.node(), &core.config);
         if is_wrong {
             let node = wire::Identity { machine: core.config.machine.clone(), ..core.peers.identity() };
@@ -191,7 +189,7 @@ fn is_outdated(view: &MetaView, node: NodeId, config: &ClusterConfig) -> bool {
         || known.zone != config.zone
         || known.peer_address != config.peer_address
         || known.api_address != config.api_address
-        || (known.machine != config.machine && view.version() >= MACHINE_VERSION)
+        || known.machine != config.machine
 }
 
 #[cfg(test)]

@@ -11,7 +11,6 @@ use super::retention::later;
 use super::{Core, disk, upkeep};
 use crate::clock::to_micros;
 use crate::log::Scrub;
-use crate::meta::SCRUB_VERSION;
 use crate::ports::storage::{in_no_hurry, off_threads};
 use crate::{NodeId, Timestamp};
 
@@ -30,9 +29,6 @@ const PHASES: u32 = 8;
 
 /// Scrubs the log and the checkpoints, if they are due. Returns the earliest time at which to call this again.
 pub(super) async fn scrub_if_due(core: &Arc<Core>, now: Timestamp) -> Timestamp {
-    if core.meta_view.borrow().version() < SCRUB_VERSION {
-        return now;
-    }
     let age = core.config.retention_age;
     let stored = core.log.last_scrub();
     let mut last = stored.unwrap_or_else(|| before_first(core.node(), now, age));

@@ -45,6 +45,9 @@ pub enum StartError {
     Reverted { node: NodeId },
     #[error("the cluster has version {cluster}, this program supports up to {VERSION_MAX}: start a newer one")]
     TooOld { cluster: u32 },
+    /// A peer runs an older release, and the cluster's version is below [`crate::VERSION_MIN`].
+    #[error("{reason}")]
+    UnsupportedUpgrade { reason: String },
     #[error("the Raft settings are not valid: {reason}")]
     Raft { reason: String },
     #[error("the runtime cannot be started: {reason}")]
@@ -55,6 +58,7 @@ impl StartError {
     pub(super) fn of_expulsion(node: NodeId, expulsion: &Expulsion) -> Self {
         match expulsion {
             Expulsion::Removed => Self::Removed { node },
+            Expulsion::UnsupportedUpgrade { reason } => Self::UnsupportedUpgrade { reason: reason.clone() },
             Expulsion::Reverted => Self::Reverted { node },
             Expulsion::Refused { reason } => Self::Refused { reason: reason.clone() },
         }

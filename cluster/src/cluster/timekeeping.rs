@@ -8,7 +8,6 @@ use tokio::time::Instant;
 
 use super::{Core, latest_meta};
 use crate::clock::MINUTE_US;
-use crate::meta::TIME_VERSION;
 use crate::wire::meta_change::Change;
 use crate::wire::{TimeRecord, TimeRecorded};
 use crate::{MetaError, Timestamp};
@@ -45,10 +44,7 @@ pub(super) async fn keep_record(core: Arc<Core>, stored_time: Option<Timestamp>)
         adopted = meta.time;
         core.peers.compare_clocks();
         let leads = core.meta.leadership().borrow().is_ready;
-        if leads
-            && meta.version() >= TIME_VERSION
-            && let Err(error) = renew(&core, meta.time).await
-        {
+        if leads && let Err(error) = renew(&core, meta.time).await {
             failures += 1;
             if failures.is_multiple_of(FAILURES_PER_WARNING) {
                 tracing::warn!(%error, failures, "the record of the time cannot be stored");

@@ -9,8 +9,8 @@ use tokio::time::Instant;
 
 use super::retention::{Samples, later};
 use super::{
-    Core, disk, health, latest_meta, moves, naming, preferred_leaders, reach, rebuild, scrubbing, succession,
-    timekeeping,
+    Core, disk, health, latest_meta, migration, moves, naming, preferred_leaders, reach, rebuild, scrubbing,
+    succession, timekeeping,
 };
 use crate::calendar::far_clocks;
 use crate::shard::Raft;
@@ -57,7 +57,6 @@ pub(super) fn handles(core: &Core) -> Vec<ShardHandle> {
 async fn checkpoint(core: Arc<Core>) {
     loop {
         tokio::time::sleep(CHECKPOINT_INTERVAL).await;
-        core.checkpoints.set_version(core.meta_view.borrow().version());
         checkpoint_group(&core.meta).await;
         if core.disk.borrow().is_full {
             continue;
@@ -106,6 +105,8 @@ async fn purge(group: &ShardHandle, upto: LogIndex) {
 
 /// Purges the logs by age, entries and bytes, never past a checkpoint.
 async fn retain(core: Arc<Core>) {
+    // The application reads no log before that version, and would miss the entries that expire while it waits.
+    migration::wait_for_version_min(&core).await;
     let mut seen = Instant::now();
     let age = core.config.retention_age;
     let now = core.peers.calendar.earliest().unwrap_or_else(|| core.ports.clock.now());

@@ -6,7 +6,7 @@
 
 use tonic::Status;
 
-use super::{MACHINE_VERSION, MetaView, NodeRecord, VERSION_NAMES, encoding};
+use super::{MetaView, NodeRecord, encoding};
 use crate::peer::removed_status;
 use crate::{DiskId, NodeId, wire};
 
@@ -78,9 +78,6 @@ fn is_member(view: &MetaView, node: &NodeRecord) -> Result<bool, Status> {
 /// Returns the node that a new one with this `name` replaces, if there is one. Fails while the old node has replicas
 /// and might still return with its disk.
 fn predecessor(view: &MetaView, name: &str, is_silent: bool) -> Result<Option<NodeId>, Status> {
-    if view.version() < VERSION_NAMES {
-        return Err(Status::failed_precondition("some node's program does not support names yet"));
-    }
     let Some(before) = view.named(name) else { return Ok(None) };
     if before.is_lost || is_silent || view.replicas_on(before.id) == 0 {
         return Ok(Some(before.id));
@@ -118,9 +115,6 @@ pub(super) fn describe(view: &MetaView, described: wire::NodeDescribed) -> Resul
     check_texts(&reported)?;
     let known = view.nodes.get(&reported.id).filter(|known| known.disk == reported.disk);
     let known = known.ok_or_else(|| Status::not_found(format!("there is no {} with this disk", reported.id)))?;
-    let mut node = NodeRecord { name: known.name.clone(), is_leaving: known.is_leaving, is_lost: false, ..reported };
-    if view.version() < MACHINE_VERSION {
-        node.machine.clear();
-    }
+    let node = NodeRecord { name: known.name.clone(), is_leaving: known.is_leaving, is_lost: false, ..reported };
     Ok((node != *known).then(|| wire::NodeDescribed { node: Some(encoding::node_to_wire(&node)) }))
 }

@@ -3,7 +3,7 @@
 use tonic::Status;
 
 use super::admission::{Admission, admit, describe};
-use super::{MetaView, Phase, REPLICATION_VERSION, TIME_VERSION, VERSION_NAMES, encoding};
+use super::{MetaView, Phase, encoding};
 use crate::wire::meta_change::Change;
 use crate::{NodeId, ShardId, wire};
 
@@ -44,12 +44,6 @@ pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status
             Admission::New(admitted) => Decision::Commit(Change::Admitted(*admitted)),
             Admission::Member(node) => Decision::Answer(wire::MetaChanged { node: node.0, ..answer }),
         },
-        _ if view.version() < version_of(&change) && view.is_version_held() => {
-            return Err(Status::failed_precondition("the upgrade is held: run `kvarter cluster upgrade finish`"));
-        }
-        _ if view.version() < version_of(&change) => {
-            return Err(Status::failed_precondition("some node's program is too old for this: upgrade it"));
-        }
         Change::Lost(lost) => {
             if is_replaceable(view, NodeId(lost.node))? {
                 Decision::Commit(Change::Lost(lost))
@@ -92,16 +86,6 @@ pub(super) fn decide(view: &MetaView, change: Change) -> Result<Decision, Status
         | Change::ReplicationRaised(_)
         | Change::TimeRecorded(_) => unchanged,
     })
-}
-
-/// The cluster version that a change needs.
-fn version_of(change: &Change) -> u32 {
-    match change {
-        Change::Lost(_) | Change::Described(_) => VERSION_NAMES,
-        Change::TimeRecorded(_) => TIME_VERSION,
-        Change::ReplicationRaised(_) => REPLICATION_VERSION,
-        _ => 1,
-    }
 }
 
 /// Whether to mark `node` as leaving; `false` when it is already leaving or gone.

@@ -233,13 +233,10 @@ fn a_held_version_rises_only_after_the_hold_is_removed() {
 }
 
 #[test]
-fn the_manual_lists_the_versions_of_this_crate() {
+fn the_manual_lists_the_highest_version() {
     let page = include_str!("../../../node/docs/compatibility.md");
     let row = |version: u32| page.lines().find(|line| line.starts_with(&format!("| {version} |")));
     assert!(row(VERSION_MAX).is_some() && row(VERSION_MAX + 1).is_none());
-    for (version, feature) in [(VERSION_NAMES, "names"), (SCRUB_VERSION, "scrubbing"), (JOURNAL_VERSION, "journal")] {
-        assert!(row(version).unwrap().contains(feature), "{feature}");
-    }
 }
 
 #[test]
@@ -260,8 +257,6 @@ fn named(name: &str, disk: u128, replaces_silent: bool) -> Change {
 #[test]
 fn a_named_node_is_assigned_an_id_and_replaces_a_lost_node_of_that_name() {
     let mut view = formed();
-    assert!(change(&mut view, named("blue", 10, false)).unwrap_err().contains("does not support names yet"));
-    change(&mut view, raised(VERSION_NAMES, &[1, 2, 3])).unwrap();
     assert_eq!(change(&mut view, named("blue", 10, false)), Ok(true));
     assert_eq!(change(&mut view, named("blue", 10, false)), Ok(false), "the same disk is the same node");
     assert_eq!(view.named("blue").unwrap().id, NodeId(4));
@@ -287,7 +282,6 @@ fn a_named_node_is_assigned_an_id_and_replaces_a_lost_node_of_that_name() {
 #[test]
 fn a_member_that_reports_its_location_is_updated_and_no_longer_marked_as_lost() {
     let mut view = formed();
-    change(&mut view, raised(VERSION_NAMES, &[1, 2, 3])).unwrap();
     change(&mut view, named("blue", 10, false)).unwrap();
     change(&mut view, Change::Lost(wire::NodeLost { node: 4 })).unwrap();
     let described = |disk| {
@@ -307,21 +301,17 @@ fn moved(node: u64, zone: &str, machine: &str) -> Change {
 }
 
 #[test]
-fn a_machine_name_is_stored_only_once_the_cluster_version_supports_it() {
+fn a_machine_name_is_stored() {
     let mut view = formed();
-    for (version, stored) in [(MACHINE_VERSION - 1, ""), (MACHINE_VERSION, "worker")] {
-        change(&mut view, raised(version, &[1, 2, 3])).unwrap();
-        assert_eq!(change(&mut view, moved(1, "north", "worker")), Ok(true));
-        let mut bytes = Vec::new();
-        Arc::new(view.clone()).encode(&mut bytes);
-        assert_eq!(MetaView::decode(bytes.into()).unwrap().nodes[&NodeId(1)].machine, stored);
-    }
+    assert_eq!(change(&mut view, moved(1, "north", "worker")), Ok(true));
+    let mut bytes = Vec::new();
+    Arc::new(view).encode(&mut bytes);
+    assert_eq!(MetaView::decode(bytes.into()).unwrap().nodes[&NodeId(1)].machine, "worker");
 }
 
 #[test]
 fn a_machine_or_zone_that_holds_a_majority_of_replicas_is_reported() {
     let mut view = formed();
-    change(&mut view, raised(MACHINE_VERSION, &[1, 2, 3])).unwrap();
     for (zones, machines, expected) in [
         (["default"; 3], [""; 3], None),
         (["a", "b", "c"], ["x", "y", "z"], None),
@@ -339,13 +329,9 @@ fn a_machine_or_zone_that_holds_a_majority_of_replicas_is_reported() {
 }
 
 #[test]
-fn the_replication_factor_only_rises_and_not_while_nodes_can_be_rolled_back() {
+fn the_replication_factor_only_rises() {
     let raised = |factor| Change::ReplicationRaised(wire::ReplicationRaised { factor });
     let mut view = formed();
-    view.version = REPLICATION_VERSION - 1;
-    assert_eq!(view.next_replication_factor(|_| 5), None);
-    change(&mut view, raised(5)).unwrap_err();
-    view.version = REPLICATION_VERSION;
     assert_eq!(view.next_replication_factor(|node| if node == NodeId(2) { 4 } else { 5 }), Some(4));
     assert_eq!([change(&mut view, raised(2)), change(&mut view, raised(4))], [Ok(false), Ok(true)]);
     assert_eq!(view.replication_factor(), 4);

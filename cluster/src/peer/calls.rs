@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 
 use bytes::Bytes;
 use futures::channel::mpsc;
-use futures::stream::{BoxStream, Take};
+use futures::stream::BoxStream;
 use futures::{SinkExt, Stream, StreamExt};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
@@ -31,15 +31,14 @@ const CALL_BYTES_MAX: usize = MESSAGE_BYTES_MAX - 64;
 const UNDER_WAY_MAX: usize = 8_192;
 
 /// The stream of requests for the transport.
-pub(super) type Written = Take<mpsc::Receiver<wire::CallRequest>>;
+pub(super) type Written = mpsc::Receiver<wire::CallRequest>;
 /// The stream of answers for the transport.
 pub(crate) type Answers = BoxStream<'static, Result<wire::CallResponse, Status>>;
 
 /// A stream of calls to one node. Open until it is dropped or the connection ends.
 pub(crate) struct Line {
     calls: mpsc::Sender<wire::CallRequest>,
-    /// Number of the next call. Numbering starts at 0, because a node of an older release handles one call per stream
-    /// and sends no number with its answer, which decodes as 0.
+    /// Number of the next call.
     next: AtomicU64,
     callers: Arc<Callers>,
     /// Owns the task that delivers the answers to the callers.
@@ -92,15 +91,11 @@ impl Callers {
 }
 
 impl Line {
-    /// Opens a stream for `calls_max` calls; `request` adds the metadata for the node.
-    pub(super) fn open(
-        client: PeerClient<Channel>,
-        calls_max: usize,
-        request: impl FnOnce(Written) -> Request<Written>,
-    ) -> Self {
+    /// Opens a stream; `request` adds the metadata for the node.
+    pub(super) fn open(client: PeerClient<Channel>, request: impl FnOnce(Written) -> Request<Written>) -> Self {
         // A capacity of zero is enough, since the channel also has one slot per sender.
         let (calls, written) = mpsc::channel(0);
-        let request = request(written.take(calls_max));
+        let request = request(written);
         let callers = Arc::new(Callers(Mutex::new(Some(BTreeMap::new()))));
         let served = Arc::clone(&callers);
         let mut listening = JoinSet::new();
@@ -183,16 +178,10 @@ mod tests {
 
     #[tokio::test(start_paused = true)]
     async fn answers_are_sent_as_they_become_ready_and_end_after_the_last_call() {
-        // A node of an older release sends one call per stream, and expects the stream to end after the answer.
-        for calls in [&["hurry"][..], &["wait", "hurry"]] {
-            let asked =
-                (0..).zip(calls).map(|(call, payload)| Ok(wire::CallRequest { request: (*payload).into(), call }));
-            let asked = stream::iter(asked.collect::<Vec<_>>());
-            let answers: Vec<_> =
-                answer(asked, NodeId(1), Arc::new(WaitingEcho(Notify::new())), Handle::current()).collect().await;
-            let numbers: Vec<_> = answers.iter().map(|answer| answer.call).collect();
-            assert!(numbers.iter().rev().copied().eq(0..calls.len() as u64), "{numbers:?}");
-        }
+        let calls = [(0, "wait"), (1, "hurry")];
+        let asked = stream::iter(calls.map(|(call, payload)| Ok(wire::CallRequest { request: payload.into(), call })));
+        let answers = answer(asked, NodeId(1), Arc::new(WaitingEcho(Notify::new())), Handle::current());
+        assert_eq!(answers.map(|answer| answer.call).collect::<Vec<_>>().await, [1, 0]);
     }
 
     #[tokio::test(start_paused = true)]

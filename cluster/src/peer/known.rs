@@ -84,11 +84,6 @@ impl Known {
         *self.line.lock() = None;
     }
 
-    /// Whether the peer accepts many calls on one stream.
-    pub(super) fn takes_many_calls(&self) -> bool {
-        self.identity.read().many_calls
-    }
-
     /// Returns the peer's claim to lead `shard`, if its last answer had one.
     fn led(&self, shard: ShardId) -> Option<wire::LedShard> {
         self.identity.read().led.iter().find(|led| led.shard == shard.0).copied()
@@ -154,7 +149,6 @@ impl Peers {
     }
 
     /// Whether the peer `node` is reachable, and has the recent log entries of `shard` that readers may still need.
-    /// Always false for peers that run an older release, which does not report this.
     pub(crate) fn has_recent_entries(&self, node: NodeId, shard: ShardId) -> bool {
         let known = self.known.read();
         known

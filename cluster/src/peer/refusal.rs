@@ -28,6 +28,8 @@ pub(crate) enum Expulsion {
     Refused { reason: String },
     /// The node's disk has gone back in time.
     Reverted,
+    /// A peer runs an older release, and the cluster's version is too low for a rolling upgrade.
+    UnsupportedUpgrade { reason: String },
 }
 
 /// A refusal from which a node may learn that it does not belong to the cluster.
@@ -64,7 +66,7 @@ impl Refusal {
     }
 
     pub(super) fn status(self, reason: String) -> Status {
-        // A starting node of release 0.2.0 would exit after a denial that it does not know.
+        // A starting node exits after a denial (`is_final`), and nothing is wrong with this caller.
         let mut status = if self == Self::Reverted { Status::unavailable(reason) } else { refused(reason) };
         status.metadata_mut().insert(KEY, MetadataValue::from_static(self.name()));
         status
@@ -106,7 +108,7 @@ impl Standing {
         self.expelled.get()
     }
 
-    pub(super) fn expel(&self, expulsion: Expulsion) {
+    pub(crate) fn expel(&self, expulsion: Expulsion) {
         // Only the first reason is kept.
         self.expelled.set(expulsion).ok();
     }

@@ -158,16 +158,10 @@ impl PeerServer {
             .map(move |answer| match answer {
                 Ok(result) => {
                     let (now, report) = (Instant::now(), reports.lock().pop_front());
-                    match (&result, report) {
-                        (Ok(_), Some(Some(word))) => {
-                            if let Some(confirmed) = stamper.read(&word, now) {
-                                replica.record_freshness(confirmed);
-                            }
-                        }
-                        // The leader runs an older release, which sends no data from which this replica could compute
-                        // how stale it is.
-                        (Ok(_), Some(None)) => replica.clear_freshness(),
-                        (Err(_), _) | (Ok(_), None) => {}
+                    if result.is_ok()
+                        && let Some(confirmed) = report.flatten().and_then(|word| stamper.read(&word, now))
+                    {
+                        replica.record_freshness(confirmed);
                     }
                     let result = match result {
                         Ok(last) => Answer::Stored(wire::Stored { last: last.as_ref().map(raft::log_id_to_wire) }),

@@ -58,7 +58,7 @@ fn an_entry_that_is_read_before_its_index_is_published_is_read_once() {
 }
 
 #[test]
-fn a_replica_knows_its_staleness_once_it_has_caught_up_and_while_its_leader_reports() {
+fn a_replica_knows_its_staleness_once_it_has_caught_up() {
     let replica = replica();
     let now = Instant::now();
     let confirm = |at| replica.record_freshness(Confirmed { at, committed: LogIndex(1) });
@@ -69,8 +69,6 @@ fn a_replica_knows_its_staleness_once_it_has_caught_up_and_while_its_leader_repo
     confirm(now);
     confirm(now - Duration::from_secs(5));
     assert_eq!(*replica.fresh.lock(), Some(now), "an older word takes nothing back");
-    replica.clear_freshness();
-    assert_eq!(replica.staleness(), None);
 }
 
 #[test]

@@ -9,6 +9,7 @@ mod hangs;
 mod health;
 mod leaders;
 mod members;
+mod migration;
 mod names;
 mod outages;
 mod partitions;

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use kvarter_cluster::{
     Cluster, ClusterConfig, DamagedBytes, Execution, LogIndex, MemoryNetwork, MemoryStorage, NodeId, Page, PageContent,
     PageId, PageTable, PeerHandler, Ports, ProposeError, ShardHandle, ShardId, SimulatedClock, SimulatedHost,
-    StartError, StateMachine, Storage as _, Timestamp, TlsIdentity, Who,
+    StartError, StateMachine, Storage as _, Timestamp, TlsIdentity, VERSION_MAX, Who,
 };
 use kvarter_testing::{Authority, Identity, WAIT_MAX, eventually};
 use tempfile::TempDir;
@@ -96,6 +96,8 @@ pub(crate) struct TestCluster {
     retention_entries: u64,
     /// The minimum election timeout. The maximum is twice as long.
     election_timeout: Duration,
+    /// The highest cluster version of the nodes that start from now on.
+    pub(crate) version_max: u32,
 }
 
 impl TestCluster {
@@ -114,6 +116,7 @@ impl TestCluster {
             replication_factor: 3,
             retention_entries: 1_000_000,
             election_timeout: Duration::from_millis(500),
+            version_max: VERSION_MAX,
         };
         cluster.hosts = (1..=nodes).map(|node| (node, cluster.new_host(node))).collect();
         cluster
@@ -238,6 +241,7 @@ impl TestCluster {
             election_timeout_min: self.election_timeout,
             election_timeout_max: self.election_timeout * 2,
             retention_entries: self.retention_entries,
+            version_max: self.version_max,
             ..self.hosts[&node].config(initial, self.shards, TlsIdentity { ca_pem, certificate_pem, key_pem })
         };
         if self.are_named {

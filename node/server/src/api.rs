@@ -145,10 +145,11 @@ pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) 
     let boundary = Boundary::new(&parts, lifetime.clone());
     let Parts { city, access, .. } = parts;
     let revoker = links::Revoker { city: city.clone(), access };
-    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(revoker.run())));
-    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(city.clone().close_orphaned_streams()));
+    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(city.after_barrier(revoker.run())));
+    let orphans = city.after_barrier(city.clone().close_orphaned_streams());
+    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(orphans));
     let runner = Runner { records: Records(city.clone()), boundary: boundary.clone() };
-    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(Box::pin(runner.run())));
+    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(city.after_barrier(runner.run())));
     let admitted = move |request: Request, next: Next| boundary.clone().admit(request, next);
     let drain = lifetime.drain.clone();
     let hinted = move |request: Request, next: Next| add_hints(city.clone(), drain.clone(), request, next);

@@ -2,6 +2,8 @@
 //!
 //! Start: telemetry, admin port, cluster, city, API, page. Drain: readiness off, clients asked to move, leaders transferred,
 //! streams ended, API, city, cluster, telemetry. Every stage of a drain has a time limit, so a node always ends.
+//!
+//! A task that uses the city's data is started through [`City::after_barrier`].
 
 mod hang;
 pub(crate) mod readiness;
@@ -76,7 +78,9 @@ impl From<StartError> for NodeError {
         match error {
             StartError::Removed { node } => Self::Removed { node },
             StartError::Reverted { node } => Self::Reverted { node },
-            reason @ (StartError::Refused { .. } | StartError::TooOld { .. }) => Self::Refused { reason },
+            reason @ (StartError::Refused { .. }
+            | StartError::TooOld { .. }
+            | StartError::UnsupportedUpgrade { .. }) => Self::Refused { reason },
             error @ (StartError::Identity(_)
             | StartError::Disk { .. }
             | StartError::Log(_)
@@ -152,7 +156,6 @@ impl Node {
         let leader_changes = metrics::LeaderChanges::default();
         background.spawn(metrics::count_leader_changes(meter, city.clone(), leader_changes.clone()));
         let expiry = Expiry::start(&identity, &cluster, &uses, &mut background);
-        background.spawn(backup::precautions::expect_backups(Arc::clone(&cluster), config.cluster.expects_backups));
         let (provider, login_complaint) = provider::start(&config, &mut background);
         background.spawn(complaints::watch(
             city.clone(),
@@ -180,11 +183,9 @@ impl Node {
         let api_lifetime = Lifetime::default();
         let mut api = JoinSet::new();
         let (calls, reporter) = (telemetry.calls(), Reporter { settings: config.clone(), metrics: telemetry.page() });
-        finishing.spawn(history.clone().keep(city.clone(), stop_finishing.clone()));
-        background.spawn(history.clone().upload(city.clone()));
-        background.spawn(town_records::create_missing(city.clone(), config.city.clone()));
+        finishing.spawn(city.after_barrier(history.clone().keep(city.clone(), stop_finishing.clone())));
+        start_upkeep(&config, &city, &history, &mut background);
         let access = start_access(&config, &city, &uses, enforced, &mut background);
-        background.spawn(backup::repairs::repeat(city.clone()));
         finishing.spawn(uses.keep(stop_finishing.clone()));
         let page = PagePort::open(&config, &identity, &cluster, &access, &audit, provider)?;
         let links = page.as_ref().map(|page| Arc::clone(&page.links));
@@ -321,6 +322,16 @@ impl Node {
     }
 }
 
+/// Starts the tasks that upload history, create the town's records, and look after backups and restores.
+fn start_upkeep(config: &Config, city: &City, history: &History, background: &mut JoinSet<()>) {
+    background.spawn(city.after_barrier(history.clone().upload(city.clone())));
+    background.spawn(city.after_barrier(town_records::create_missing(city.clone(), config.city.clone())));
+    background.spawn(city.after_barrier(backup::repairs::repeat(city.clone())));
+    let expect_backups =
+        backup::precautions::expect_backups(Arc::clone(city.cluster()), config.cluster.expects_backups);
+    background.spawn(city.after_barrier(expect_backups));
+}
+
 /// Starts the tasks that follow the cluster's roles, and that repeat erasures after a restore.
 fn start_access(
     config: &Config,
@@ -332,8 +343,9 @@ fn start_access(
     let configured = config.access.bindings().expect("the settings were checked");
     let access = Access::new(Arc::clone(city.cluster()), configured, uses.clone(), enforced);
     background.spawn(access.clone().follow());
-    background.spawn(crate::migration::access_policy::store_implicit(Arc::clone(city.cluster()), access.clone()));
-    background.spawn(access.clone().repeat_erasures(city.clone()));
+    let store_policy = crate::migration::access_policy::store_implicit(Arc::clone(city.cluster()), access.clone());
+    background.spawn(city.after_barrier(store_policy));
+    background.spawn(city.after_barrier(access.clone().repeat_erasures(city.clone())));
     access
 }
 

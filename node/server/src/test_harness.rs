@@ -78,7 +78,7 @@ impl TestNode {
 
             let lifetime = Lifetime::default();
             let mut tasks = JoinSet::new();
-            tasks.spawn(history.clone().keep(city.clone(), lifetime.stop.clone()));
+            tasks.spawn(city.after_barrier(history.clone().keep(city.clone(), lifetime.stop.clone())));
             let configured = config.access.bindings().expect("the grants are valid");
             let access = Access::new(cluster.clone(), configured, uses, enforced);
             tasks.spawn(access.clone().follow());

@@ -12,6 +12,7 @@ mod commands;
 mod counts;
 mod exports;
 mod failover;
+mod migration;
 mod moves;
 mod names;
 mod new_kinds;

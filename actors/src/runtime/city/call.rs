@@ -16,7 +16,6 @@ use crate::runtime::city::answer::{Here, read_feed};
 use crate::runtime::city::{CallContext, FeedBounds, Forwarding, Inner};
 use crate::runtime::shard::RequestOrigin;
 use crate::twins::authorization::needs_city_schedules;
-use crate::version::SCHEDULES_VERSION;
 use crate::{CITY, Criticality};
 
 /// How long to keep waiting for the old leader's answer after a leader change, since that answer may be on its way.
@@ -85,9 +84,6 @@ impl Inner {
 
     /// Returns the documents of the schedules of the district `city`.
     async fn city_schedules(&self, deadline: Instant) -> Result<Vec<String>, Failure> {
-        if !self.catalog.borrow().knows(SCHEDULES_VERSION) {
-            return Ok(Vec::new());
-        }
         let Some(shard) = self.cluster.meta().districts.get(CITY).copied() else { return Ok(Vec::new()) };
         let mut known = BTreeMap::new();
         let mut documents = Vec::new();
@@ -334,9 +330,7 @@ impl Inner {
         })?;
         match message::PeerReply::decode(answer).ok().and_then(|reply| reply.reply) {
             Some(message::peer_reply::Reply::Drained(_)) => Ok(()),
-            _ => {
-                Err(Failure::new(FailureReason::Limit, format!("the program of {node} cannot be drained: upgrade it")))
-            }
+            _ => Err(Failure::new(FailureReason::NotLeader, format!("{node} is still starting"))),
         }
     }
 

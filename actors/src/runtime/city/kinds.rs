@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, try_join_all};
 use kvarter_access::Rights;
-use kvarter_cluster::{Cluster, MetaError, MetaView};
+use kvarter_cluster::{Cluster, MetaError, MetaView, VERSION_MIN};
 use kvarter_conventions::Backoff;
 use kvarter_conventions::upgrade::HOLD_KIND;
 use tokio::sync::watch;
@@ -20,9 +20,7 @@ use crate::message::{self, Failure, FailureReason, shard_reply::Reply, shard_req
 use crate::runtime::blocking::blocking;
 use crate::runtime::city::{CallContext, City, FeedEntry, Inner, Writes};
 use crate::twins::authorization::check_kind_change;
-use crate::version::{
-    ACCESS_VERSION, GUARDS_VERSION, PRIORITY_ARRAYS_VERSION, RETIREMENT_VERSION, SAFE_DEFAULTS_VERSION,
-};
+use crate::version::SAFE_DEFAULTS_VERSION;
 use crate::{Catalog, DocumentError, Kind, KindError, SETTINGS_OMIT_PEOPLE, SUMMARY_POLICY, recovery};
 
 const RETRY_BACKOFF: Backoff = Backoff { first: Duration::from_millis(100), max: Duration::from_secs(5) };
@@ -37,12 +35,15 @@ pub(super) const SEEN_MAX: Duration = Duration::from_secs(5);
 /// one.
 pub(super) const COUNT_MAX: Duration = Duration::from_secs(2);
 
-/// Writes new or extended built-in kinds to the meta group. Whenever this node sees that the kinds of a cluster version
-/// are stored, it sends that version to `loaded`. Returns when no higher version would add any kinds, or when `stop` is
-/// cancelled.
+/// Writes new or extended built-in kinds to the meta group, once the cluster has [`VERSION_MIN`]. Whenever this node
+/// sees that the kinds of a cluster version are stored, it sends that version to `loaded`. Returns when no higher
+/// version would add any kinds, or when `stop` is cancelled.
 pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u32>, stop: CancellationToken) {
     let built_in = Catalog::built_in();
     let mut changes = cluster.meta_changes();
+    if !matches!(stop.run_until_cancelled(changes.wait_for(|meta| meta.version() >= VERSION_MIN)).await, Some(Ok(_))) {
+        return;
+    }
     let mut attempts = 0;
     loop {
         let meta = cluster.meta();
@@ -93,8 +94,7 @@ fn log_refused(refused: &[DocumentError]) {
 /// damaged, so that the last valid catalog stays in use.
 pub(crate) fn compile(meta: &MetaView, before: &Catalog) -> Option<Arc<Catalog>> {
     match before.updated(&meta.documents) {
-        Ok(catalog) => {
-            let mut catalog = if meta.version() < PRIORITY_ARRAYS_VERSION { catalog.without_holds() } else { catalog };
+        Ok(mut catalog) => {
             catalog.holds_orders = meta.documents.contains_key(recovery::ORDERS_HELD)
                 || meta.documents.contains_key(recovery::PENDING_REPAIRS)
                 || recovery::has_pending_moves(meta);
@@ -209,15 +209,11 @@ impl Inner {
             None => {}
         }
         let kind = Kind { is_retired: false, ..kind.check().map_err(invalid)? };
-        // A kind that declares required inputs needs a newer cluster version. Older releases can read it, but would not
-        // check whether those inputs have failed.
-        let needed = if kind.inputs.is_empty() { kind.since() } else { kind.since().max(GUARDS_VERSION) };
-        // A kind with personal attributes also needs a newer cluster version, since older releases would not hide their
-        // values.
-        let needed = if kind.has_personal() { needed.max(ACCESS_VERSION) } else { needed };
         // Older releases would steer without a required setting.
-        let has_required_setting = kind.inputs.iter().any(|input| input.setting);
-        self.require_version(if has_required_setting { needed.max(SAFE_DEFAULTS_VERSION) } else { needed })?;
+        if kind.inputs.iter().any(|input| input.setting) {
+            self.require_version(SAFE_DEFAULTS_VERSION)?;
+        }
+        self.require_version(kind.since())?;
         kind.check_inputs(&known).map_err(invalid)?;
         let mut difference = None;
         let extended = change(&self.cluster, &kind.name, |old| {
@@ -245,14 +241,14 @@ impl Inner {
     async fn correct_kind(&self, kind: &Kind, refused: Failure, writes: &Writes) -> Result<(), Failure> {
         let meta = self.cluster.meta();
         // Built-in kinds are never replaced, since the built-in services rely on them.
-        if meta.version() < RETIREMENT_VERSION || Catalog::built_in().kind(&kind.name).is_some() {
+        if Catalog::built_in().kind(&kind.name).is_some() {
             return Err(refused);
         }
         let context = CallContext { deadline: COUNT_MAX, ..CallContext::default() };
         let is_unused = async |documents_version, retired_or_not| {
             match self.count_devices(&kind.name, documents_version, retired_or_not, &context).await {
                 Ok(counted) => Ok(counted.never_had),
-                // A node with an older release leads a shard, or the kind was changed in the meantime.
+                // The kind was changed in the meantime.
                 Err(failure) if failure.reason() == FailureReason::Conflict => Ok(false),
                 Err(failure) => Err(failure),
             }
@@ -288,7 +284,6 @@ impl Inner {
     /// then registers devices of the kind until it sees the change. Also, a crash between the steps leaves the kind
     /// retired although it may have devices. The next attempt to remove the kind continues from there.
     pub(super) async fn delete_kind(&self, name: &str, context: CallContext) -> Result<(), Failure> {
-        self.require_version(RETIREMENT_VERSION)?;
         let began = Instant::now();
         let not_found = || Failure::kind_not_found(name);
         let mut found = None;

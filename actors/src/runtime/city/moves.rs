@@ -16,7 +16,6 @@ use prost::Message as _;
 use super::{CallContext, City};
 use crate::message::{self, Arrival, Departure, DeviceMove, Failure, FailureReason, MoveOutcome};
 use crate::message::{shard_reply::Reply, shard_request::Request};
-use crate::version::DEVICE_MOVES_VERSION;
 
 /// Maximum number of devices in one step of a move, and the approximate maximum size of their twin copies. Steps are
 /// kept small because the shard's other requests wait while one is decided.
@@ -55,7 +54,6 @@ impl City {
     ) -> BoxFuture<'_, Result<Vec<MoveOutcome>, Failure>> {
         Box::pin(async move {
             check_names(&moves)?;
-            self.inner.require_version(DEVICE_MOVES_VERSION)?;
             let batches = self.move_batches(&moves);
             let outcomes = moves.iter().map(|it| MoveOutcome::failed(Failure::device_not_found(&it.from))).collect();
             let mut relocation = Relocation { city: self, context, moves, outcomes, expected: BTreeMap::new() };

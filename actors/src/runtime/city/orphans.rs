@@ -13,7 +13,6 @@ use tokio::time::{Instant, sleep};
 
 use super::{CallContext, City};
 use crate::message::{self, peer_reply, peer_request, shard_request::Request};
-use crate::version::ORPHANS_VERSION;
 use crate::{ConnectionNumber, StreamId};
 
 /// A gateway whose node has restarted gets this long to resume its stream.
@@ -52,12 +51,9 @@ impl City {
             let mut absences = Absences::default();
             loop {
                 sleep(POLL_INTERVAL).await;
-                // Nodes with older releases cannot list their streams.
-                if self.cluster().meta().version() >= ORPHANS_VERSION {
-                    let missing = self.missing_connections().await;
-                    let due = absences.update(&missing, Instant::now());
-                    join_all(due.into_iter().map(|orphan| self.close_orphan(orphan))).await;
-                }
+                let missing = self.missing_connections().await;
+                let due = absences.update(&missing, Instant::now());
+                join_all(due.into_iter().map(|orphan| self.close_orphan(orphan))).await;
             }
         })
     }

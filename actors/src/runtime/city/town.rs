@@ -12,7 +12,6 @@ use super::{CallContext, City, Inner, Writes};
 use crate::kind_changes::KindChanges;
 use crate::message::{Failure, FailureReason};
 use crate::town::{PLACE_KEY, TownChange, TownSettings};
-use crate::version::TOWN_SETTINGS_VERSION;
 
 impl City {
     /// Stores a change of the town's settings, and waits until this node and the leaders of the shards know it. Fails
@@ -42,9 +41,6 @@ impl Inner {
     /// background, so that alarms never wait for the meta group. If it fails, the next survey tries again.
     pub(crate) fn store_town_place(&self, found: Point) {
         let catalog = self.catalog.borrow().clone();
-        if !catalog.knows(TOWN_SETTINGS_VERSION) {
-            return;
-        }
         let Some(document) = catalog.town().changed_place(found) else { return };
         let cluster = Arc::clone(&self.cluster);
         let stop = self.stop.clone();
@@ -57,10 +53,6 @@ impl Inner {
     /// Returns the version of the meta group's documents that includes the change.
     async fn store_town_change(&self, change: &TownChange) -> Result<u64, Failure> {
         let catalog = self.catalog.borrow().clone();
-        if !catalog.knows(TOWN_SETTINGS_VERSION) {
-            let refusal = catalog.refusal("settings for the whole town", TOWN_SETTINGS_VERSION);
-            return Err(Failure::new(FailureReason::Limit, refusal));
-        }
         for _ in 0..CHANGE_TRIES_MAX {
             let meta = self.cluster.meta();
             let town = TownSettings::read(&meta.documents);

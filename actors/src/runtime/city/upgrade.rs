@@ -5,25 +5,28 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use kvarter_cluster::{MetaView, VERSION_MAX};
+use kvarter_cluster::{MetaView, VERSION_MAX, VERSION_MIN};
 use kvarter_conventions::upgrade::{HOLD_KIND, refusal};
 use tokio::time::{Instant, timeout};
 
-use super::{CallContext, City, Inner, Writes, failure_of, kinds};
+use super::{City, Inner, failure_of, kinds};
 use crate::message::{Failure, FailureReason};
 use crate::{Catalog, Kind};
 
 /// Maximum wait for the new built-in kinds. After it, an upgraded node serves with the kinds that it has, since its
 /// cluster may lack a quorum.
-const CATALOG_WAIT_MAX: Duration = Duration::from_secs(10);
+pub(super) const CATALOG_WAIT_MAX: Duration = Duration::from_secs(10);
 
 impl City {
     /// Returns once this node has the cluster version that all members support, and the built-in kinds of that version.
-    /// A new cluster gets all its kinds in one log entry, which is awaited without a timeout.
+    /// A new cluster gets all its kinds in one log entry, which is awaited without a timeout. If the version stays below
+    /// [`VERSION_MIN`], this returns with the barrier closed, so that an operator can remove the obstacle.
     pub fn ready(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
-            drop(self.catalog().wait_for(|catalog| catalog.kinds().next().is_some()).await);
             self.inner.wait_for_catalog(0, CATALOG_WAIT_MAX).await;
+            if self.cluster().meta().version() >= VERSION_MIN {
+                drop(self.catalog().wait_for(|catalog| catalog.kinds().next().is_some()).await);
+            }
         })
     }
 
@@ -37,17 +40,10 @@ impl City {
     }
 
     /// Lets the cluster version rise again after `hold_upgrade`. If all nodes answer, waits until this node has the new
-    /// version and its kinds, but no longer than `deadline`. Idempotent. After a failure, `writes` says whether an
-    /// earlier step may be applied.
-    pub fn finish_upgrade(&self, deadline: Duration, writes: Writes) -> BoxFuture<'_, Result<(), Failure>> {
+    /// version and its kinds, but no longer than `deadline`. Idempotent.
+    pub fn finish_upgrade(&self, deadline: Duration) -> BoxFuture<'_, Result<(), Failure>> {
         Box::pin(async move {
             let began = Instant::now();
-            // An upgrade is held by storing a marker kind. If an older release stored it, it is an ordinary kind, which
-            // could have devices. So it is removed like any other kind.
-            let is_current = self.inner.catalog.borrow().current(HOLD_KIND).is_some();
-            if is_current {
-                self.delete_kind(HOLD_KIND, CallContext { deadline, writes, ..CallContext::default() }).await?;
-            }
             let removal = vec![(Kind::document_key_of(HOLD_KIND), None)];
             let removed = self.cluster().put_documents(removal, None).await.map_err(|error| failure_of(&error))?;
             self.inner.wait_for_catalog(removed, deadline.saturating_sub(began.elapsed())).await;
@@ -77,16 +73,23 @@ impl Inner {
                 meta.documents_version >= documents_version && !self.cluster.is_version_rising(meta)
             };
             drop(self.cluster.meta_changes().wait_for(has_risen).await);
-            let version = self.cluster.meta().version();
-            drop(self.kinds_loaded.clone().wait_for(|loaded| *loaded >= version).await);
-            let with_kinds = self.cluster.meta().documents_version;
-            let has_kinds =
-                |catalog: &Arc<Catalog>| catalog.documents_version() >= with_kinds && catalog.knows(version);
-            drop(self.catalog.clone().wait_for(has_kinds).await);
+            if self.cluster.meta().version() >= VERSION_MIN {
+                self.wait_for_kinds().await;
+                self.barrier.wait().await;
+            }
         };
         if timeout(wait_max, waiting).await.is_err() {
             tracing::warn!("the cluster does not have this program's version or built-in kinds yet");
         }
+    }
+
+    /// Waits until this node's catalog has the built-in kinds of the cluster's present version.
+    pub(super) async fn wait_for_kinds(&self) {
+        let version = self.cluster.meta().version();
+        drop(self.kinds_loaded.clone().wait_for(|loaded| *loaded >= version).await);
+        let with_kinds = self.cluster.meta().documents_version;
+        let has_kinds = |catalog: &Arc<Catalog>| catalog.documents_version() >= with_kinds && catalog.knows(version);
+        drop(self.catalog.clone().wait_for(has_kinds).await);
     }
 }
 

@@ -23,7 +23,6 @@ use crate::runtime::shard::services::Services;
 use crate::runtime::shard::state::{Action, BatchBounds, DecisionContext, Event, Loss, Submission, Work, WritePath};
 use crate::runtime::shard::time::{ShardTime, is_far_ahead};
 use crate::runtime::supervision::ActorStatus;
-use crate::version::TURN_BACK_VERSION;
 use crate::{Effect, ShardState};
 
 /// Interval at which the shard checks deadlines, expiry, wake-ups and restarts.
@@ -168,7 +167,7 @@ impl Leading {
             let (cluster_time, confirmed) = calendar.now_and_confirmed();
             let now = self.time.now(cluster_time, view.state.time(), at);
             let mut turns_back_to = None;
-            if matches!(event, Event::Begin | Event::Sweep) && catalog.knows(TURN_BACK_VERSION) {
+            if matches!(event, Event::Begin | Event::Sweep) {
                 turns_back_to = calendar.settled().filter(|time| is_far_ahead(now, *time));
             }
             if let (Event::Begin, Some(to)) = (&event, turns_back_to) {

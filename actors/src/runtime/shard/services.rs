@@ -15,7 +15,6 @@ use crate::runtime::supervision::{ActorStatus, Restarts, spawn_supervised};
 use crate::scheduler::SchedulerActor;
 use crate::service::program_statuses;
 use crate::service::{CityActor, CityReader, FIRST_SHARD, ReaderActor, ReaderMessage, SendBatch, shard_of_service};
-use crate::version::PRIORITY_ARRAYS_VERSION;
 
 /// Gives the city-wide services the address of the actor that reads the log for them.
 type ReaderAddress = watch::Sender<Option<ActorRef<SendBatch>>>;
@@ -56,10 +55,6 @@ impl Services {
     /// shard.
     pub(crate) fn tick(&mut self) {
         let meta = self.ctx.city.cluster.meta();
-        // Start no service yet, since nodes with older releases could not apply the log entries that services write.
-        if meta.version() < PRIORITY_ARRAYS_VERSION {
-            return;
-        }
         let now = self.ctx.now();
         let shard = self.ctx.handle.id();
         let elsewhere = self.slots.iter_mut().filter(|slot| !slot.runs_on(shard, &meta));

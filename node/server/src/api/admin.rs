@@ -130,7 +130,7 @@ impl ClusterAdmin for Admin {
     ) -> Result<Response<FinishUpgradeResponse>, Status> {
         let (caller, _) = Caller::of(request)?;
         let city = caller.whole_city(&[ManageNodes])?;
-        let finished = city.finish_upgrade(caller.deadline(), caller.writes().clone()).await;
+        let finished = city.finish_upgrade(caller.deadline()).await;
         finished.map_err(|failure| status::of_failure(&failure))?;
         let cluster_version = city.cluster().meta().version();
         Ok(Response::new(FinishUpgradeResponse { cluster_version, cluster_version_max: VERSION_MAX }))

@@ -3,7 +3,8 @@
 //!
 //! The boundary authenticates the caller, checks its rate limits and the permissions that the method needs, and gives
 //! the handler a [`Caller`]. Changes and denials go to the audit log. A call that is meant for another town (another
-//! installation of Kvarter) is refused.
+//! installation of Kvarter) is refused. Until the start-up barrier opens, so is every call but the cluster's
+//! administration.
 
 use std::sync::Arc;
 
@@ -12,7 +13,7 @@ use axum::middleware::Next;
 use axum::response::Response;
 use http::HeaderValue;
 use kvarter_access::{Identity, Role};
-use kvarter_actors::CallContext;
+use kvarter_actors::{CallContext, City};
 use kvarter_api::{CLUSTER_KEY, TIME_KEY, TOWN_KEY};
 use kvarter_cluster::{Cluster, Opaque};
 use tonic::Status;
@@ -34,6 +35,7 @@ pub(super) struct Boundary {
     access: Access,
     allowances: Arc<Allowances>,
     auditor: Arc<Auditor>,
+    city: Opaque<City>,
     cluster: Arc<Cluster>,
     cluster_id: HeaderValue,
     node: Opaque<Node>,
@@ -45,6 +47,7 @@ impl Boundary {
         let cluster = Arc::clone(city.cluster());
         let cluster_id = format!("{:032x}", cluster.meta().cluster.map_or(0, |id| id.0));
         Self {
+            city: Opaque::new(city.clone()),
             cluster,
             cluster_id: cluster_id.try_into().expect("hexadecimal digits"),
             auditor: Arc::new(Auditor { audit: audit.clone(), access: access.clone(), catalog: city.catalog() }),
@@ -115,6 +118,9 @@ impl Boundary {
             let has_admin = policy.bindings.iter().any(|binding| binding.role == Role::ADMIN);
             let remedy = if has_admin { "" } else { NO_ADMIN };
             return Err(status::forbidden(format!("{} {lack}{remedy}", identity.subject)));
+        }
+        if !method.is_administration {
+            self.city.pass_barrier().await.map_err(|failure| status::of_failure(&failure))?;
         }
         self.check_clock(request, &identity);
         let context = call_context::context(request, method.deadline);

@@ -150,7 +150,7 @@ pub(crate) async fn serve(
     } else {
         StreamTicket::draw(city.cluster().ports())
     };
-    let connection = city.counted(ConnectionNumber(open.connection));
+    let connection = ConnectionNumber(open.connection);
     let client = caller.identity().subject.clone();
     let claim = match registry.claim(ticket.id, &client, connection).await {
         Ok(claim) => claim,

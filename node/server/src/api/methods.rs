@@ -38,6 +38,8 @@ pub(super) struct Method {
     /// How many calls one call of this method counts as for the caller's rate limit.
     pub(super) calls: u32,
     pub(super) is_stream: bool,
+    /// Whether the method only administers the cluster, and so is served before the start-up barrier opens.
+    pub(super) is_administration: bool,
 }
 
 impl Method {
@@ -72,11 +74,16 @@ impl Method {
                 method,
                 "Subscribe" | "Connect" | "IssueCommands" | "BackUpShard" | "ReadBackupFile" | "ReadHistory"
             );
+        let is_administration = service.starts_with("grpc.")
+            || matches!(method, "GetCaller" | "GetClusterStatus" | "GetNodeReport" | "FinishUpgrade" | "ConfirmTime")
+            || matches!(method, "ListLocalReplicas" | "ListLocalActors")
+            || matches!(method, "DrainNode" | "RemoveNode" | "DeclareNodeLost" | "RebuildNode");
         Some(Self {
             need,
             deadline: if is_batch { DEADLINE_BATCH } else { DEADLINE_DEFAULT },
             calls: if is_batch || method.ends_with("History") { BATCH_CALLS } else { 1 },
             is_stream,
+            is_administration,
         })
     }
 

@@ -49,6 +49,17 @@ impl SimulatedCluster {
 
     /// Like [`Self::start`], but each shard has only this many `replicas`.
     pub(super) async fn start_with_replicas(size: u64, replicas: u64, hour_end: Instant, grants: &[&str]) -> Self {
+        Box::pin(Self::start_release(VERSION_MAX, size, replicas, hour_end, grants)).await
+    }
+
+    /// Like [`Self::start_with_replicas`], with nodes that support only `version_max`.
+    pub(super) async fn start_release(
+        version_max: u32,
+        size: u64,
+        replicas: u64,
+        hour_end: Instant,
+        grants: &[&str],
+    ) -> Self {
         let network = MemoryNetwork::new(Duration::ZERO);
         let authority = Authority::new();
         let starts = (1..=size).map(|id| {
@@ -57,7 +68,8 @@ impl SimulatedCluster {
             let Identity { ca_pem, certificate_pem, key_pem } = authority.issue(&format!("node:{id}"), &["localhost"]);
             let identity = TlsIdentity { ca_pem, certificate_pem, key_pem };
             let host = SimulatedHost::new(&network, id, SimulatedClock::new(hour_end, Timestamp(HOUR_END_US)));
-            Box::pin(SimulatedNode::start(Machine { host, config, identity, dir: tempfile::tempdir().unwrap() }))
+            let dir = tempfile::tempdir().unwrap();
+            Box::pin(SimulatedNode::start(Machine { host, config, version_max, identity, dir }))
         });
         let nodes = join_all(starts).await;
         Self { nodes, network }
@@ -90,6 +102,7 @@ impl SimulatedCluster {
 pub(super) struct Machine {
     pub(super) host: SimulatedHost,
     pub(super) config: Config,
+    pub(super) version_max: u32,
     identity: TlsIdentity,
     pub(super) dir: TempDir,
 }
@@ -102,9 +115,9 @@ pub(super) struct SimulatedNode {
 
 impl SimulatedNode {
     async fn start(machine: Machine) -> Self {
-        let Machine { host, config, identity, dir } = &machine;
+        let Machine { host, config, version_max, identity, dir } = &machine;
         let node =
-            TestNode::start(config.clone(), VERSION_MAX, identity.clone(), host.ports(), dir.path(), languages())
+            TestNode::start(config.clone(), *version_max, identity.clone(), host.ports(), dir.path(), languages())
                 .await
                 .unwrap();
         let city = node.city.clone();
