@@ -27,7 +27,6 @@ const PROTOS: &[&str] = &[
     "kvarter/v1/schedule.proto",
     "kvarter/v1/sensor.proto",
     "kvarter/v1/service.proto",
-    "kvarter/v1/service_control.proto",
     "kvarter/v1/service_results.proto",
     "kvarter/v1/town.proto",
     "kvarter/v1/trial.proto",

@@ -49,8 +49,8 @@ pub use foreign_id::{
 pub use holder::{Holder, HolderKind, SCHEDULE_PREFIX};
 pub use holidays::Country;
 pub use name::{
-    CommandId, CommandName, DeviceName, DistrictName, FORMER_NAMES_MAX, HOPS_MAX, MalformedName, ServiceName,
-    district_of, district_of_short, last_part, short,
+    CommandId, CommandName, DeviceName, DistrictName, FORMER_NAMES_MAX, HOPS_MAX, MalformedName, district_of,
+    district_of_short, last_part, short,
 };
 pub use pem::plain_pem;
 pub use people::{NOT_PERSONAL_LABEL, is_about_people};

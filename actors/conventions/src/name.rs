@@ -91,7 +91,6 @@ names! {
     DistrictName is "districts/{district}" of ["districts"];
     DeviceName is "districts/{district}/devices/{device}" of ["districts", "devices"];
     CommandName is "districts/{district}/devices/{device}/commands/{id}" of ["districts", "devices", "commands"];
-    ServiceName is "districts/{district}/services/{service}" of ["districts", "services"];
 }
 
 impl DistrictName {
@@ -105,13 +104,6 @@ impl DeviceName {
     /// The device `device` in `district`. Both have the form of a district's name.
     pub fn new(district: &str, device: &str) -> Result<Self, MalformedName> {
         format!("districts/{district}/devices/{device}").parse()
-    }
-}
-
-impl ServiceName {
-    /// The service `service` in `district`. Both have the form of a district's name.
-    pub fn new(district: &str, service: &str) -> Result<Self, MalformedName> {
-        format!("districts/{district}/services/{service}").parse()
     }
 }
 

@@ -163,7 +163,7 @@ data:
   {{- end }}
   client.toml: |
     endpoints = ["{{ $name }}.{{ .Release.Namespace }}.svc:7400"]
-    domain = "{{ $name }}.{{ .Release.Namespace }}.svc"
+    server_name = "{{ $name }}.{{ .Release.Namespace }}.svc"
     ca = "ca.crt"
     certificate = "client.crt"
     key = "client.key"

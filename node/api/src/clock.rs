@@ -46,7 +46,7 @@ impl Sample {
 
 impl ClusterClock {
     /// The machine's time, unless the latest response contradicts it: then the time of that response, advanced by the
-    /// monotonic clock. Nodes before release 0.2.0 send no time.
+    /// monotonic clock.
     ///
     /// It can jump in both directions. Before you destroy something, ask for the confirmed time in the cluster's status.
     pub fn now(&self) -> SystemTime {

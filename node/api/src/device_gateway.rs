@@ -25,7 +25,7 @@ pub use self::batches::{Commit, CommittedReading};
 pub use self::deliveries::{Deliveries, Delivery, DesiredSetting, DeviceCommand};
 use self::state::State;
 use crate::gateway::{Declaration, Outlasts};
-use crate::v1::{Attachment, CommandOutcome, Device, HandBack, Kind, Value};
+use crate::v1::{Attachment, CommandOutcome, Device, HandBack, Kind, Quality, Value};
 use crate::{
     ApiError, Client, DeviceName, GatewayEvent, GatewayEvents, GatewayOptions, GatewayStream, SendError, StreamTotals,
 };
@@ -39,9 +39,6 @@ const CLOCK_CALL_PAUSE: Duration = Duration::from_secs(4);
 const CLOCK_CALL_PAUSE_MAX: Duration = Duration::from_secs(30);
 /// `CommandAcknowledgement.detail`
 const DETAIL_BYTES_MAX: usize = 256;
-/// See `Reading.attribute`. It is sent instead of `Reading.uncertain`, since a stream may resume on a node before
-/// release 0.2.0, which understands only this form.
-const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 
 /// Connects devices to the cluster. All methods can be called from several tasks.
 ///
@@ -246,36 +243,32 @@ impl Gateway {
         observed: SystemTime,
         values: Vec<(String, Value)>,
     ) -> Result<Commit, ReportError> {
-        self.queue(device, observed, values, 0).await
+        self.queue(device, observed, values, Quality::Good).await
     }
 
     /// [`Gateway::report`] for values that cannot be trusted. When a sensor fails, report its last value here with the
-    /// present time: services then stop relying on it. Below cluster version 10, these readings are rejected.
+    /// present time: services then stop relying on it.
     pub async fn report_uncertain(
         &self,
         device: &DeviceName,
         observed: SystemTime,
         values: Vec<(String, Value)>,
     ) -> Result<Commit, ReportError> {
-        self.queue(device, observed, values, UNCERTAIN_OFFSET).await
+        self.queue(device, observed, values, Quality::Uncertain).await
     }
 
-    /// `offset` is added to the numbers of the attributes.
     async fn queue(
         &self,
         device: &DeviceName,
         observed: SystemTime,
         values: Vec<(String, Value)>,
-        offset: u32,
+        quality: Quality,
     ) -> Result<Commit, ReportError> {
         let values_max = self.shared.stream.batch_readings_max() as usize;
         if values.len() > values_max {
             return Err(ReportError::TooManyValues { values: values.len(), values_max });
         }
-        let mut readings = self.shared.state.lock().roster.readings(device, observed, values)?;
-        for (_, reading) in &mut readings {
-            reading.attribute += offset;
-        }
+        let readings = self.shared.state.lock().roster.readings(device, observed, values, quality)?;
         let (report, commit) = Report::new(readings, Arc::clone(&self.shared.state));
         if !report.is_resolved() {
             self.reports.send(report).await.map_err(|_closed| self.shared.state.ended(&SendError::Ended))?;

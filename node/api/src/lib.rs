@@ -72,7 +72,7 @@ pub use gateway::{
     AcknowledgedReading, BatchAcknowledgement, BatchSequence, GatewayEvent, GatewayEvents, GatewayOptions,
     GatewayStream, SendError, StreamTotals,
 };
-pub use kvarter_conventions::{CommandName, DeviceName, DistrictName, MalformedName, ServiceName, without_drills};
+pub use kvarter_conventions::{CommandName, DeviceName, DistrictName, MalformedName, without_drills};
 pub use kvarter_trace::Span;
 pub use profile::{Profile, ProfileError};
 pub use reason::ERROR_DOMAIN;

@@ -51,7 +51,7 @@ pub(super) struct AuditArguments {
     #[command(flatten)]
     connection: ConnectionArguments,
     /// From this time on: 6h, yesterday, 2026-12-20 or `2026-12-20 18:00`
-    #[arg(long, value_name = "TIME", default_value = "24h", alias = "from")]
+    #[arg(long, value_name = "TIME", default_value = "24h")]
     since: String,
     /// Before this time
     #[arg(long, value_name = "TIME")]

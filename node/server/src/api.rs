@@ -45,7 +45,6 @@ mod rotas;
 pub(crate) mod route;
 mod schedules;
 mod sensors;
-mod service_control;
 mod service_results;
 mod services;
 pub(crate) mod status;
@@ -255,7 +254,6 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         .add_service(limited!(history_service_server::HistoryServiceServer, history::Histories(parts.history.clone())))
         .add_service(limited!(import_service_server::ImportServiceServer, imports::Imports(previews)))
         .add_service(limited!(kind_service_server::KindServiceServer, kinds::Kinds))
-        .add_service(limited!(service_control_server::ServiceControlServer, service_control::ServicesAsReleased))
         .add_service(limited!(service_steps_server::ServiceStepsServer, services::Services))
         .add_service(limited!(connector_service_server::ConnectorServiceServer, bindings::Connectors))
         .add_service(limited!(sensor_service_server::SensorServiceServer, sensors::Sensors))

@@ -32,8 +32,6 @@ pub(super) struct Summary {
     commands_succeeded: u64,
     /// The headline value of each kind of service.
     services: BTreeMap<String, f64>,
-    /// Deprecated: `services.lighting`.
-    kwh_saved: f64,
     /// Processes that failed and streams that were lost.
     errors: u64,
 }
@@ -42,7 +40,6 @@ impl Summary {
     /// `failures` counts failed processes.
     pub(super) fn new(cluster: &ClusterMetrics, play: &PlayReport, failures: u64) -> Self {
         let headlines = cluster.services.iter().flatten();
-        let services: BTreeMap<_, _> = headlines.map(|(name, headline)| (name.clone(), headline.value)).collect();
         Self {
             nodes: cluster.nodes,
             shards: cluster.shards,
@@ -59,8 +56,7 @@ impl Summary {
             ack_p99_ms: play.ack_p99_ms,
             commands_issued: cluster.commands_issued,
             commands_succeeded: cluster.commands_succeeded,
-            kwh_saved: services.get("lighting").copied().unwrap_or_default(),
-            services,
+            services: headlines.map(|(name, headline)| (name.clone(), headline.value)).collect(),
             errors: failures + play.errors,
         }
     }

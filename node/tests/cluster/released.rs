@@ -1,5 +1,5 @@
-//! The current program on the data of released ones: it has every device and reading, and its JSON has all their
-//! fields.
+//! The current program on the data of released ones: it has every device and reading, and its JSON has all the
+//! fields of the last release.
 //!
 //! Each folder in `node/tests/released` is a release; `node/docs/compatibility.md` explains how to add one.
 
@@ -16,9 +16,8 @@ use std::process::Stdio;
 use std::time::Duration;
 
 use futures::future::join_all;
-use kvarter_api::v1::service_control_client::ServiceControlClient;
-use kvarter_api::v1::{Device, ListServicesRequest, Position, ServiceMode, SubscribeRequest, fact};
-use kvarter_api::{Client, ClientConfig, DeviceName, Profile, ServiceName, TwinSelection};
+use kvarter_api::v1::{Device, Position, SubscribeRequest, fact};
+use kvarter_api::{Client, DeviceName, Profile, TwinSelection};
 use kvarter_cluster::Ports;
 use kvarter_local::{Signal, connected, signal};
 use kvarter_records::conversion::timestamp;
@@ -31,7 +30,6 @@ use tokio::process::{Child, ChildStderr, Command};
 use tokio::time::timeout;
 
 use crate::test_harness::{TIMEOUT, kvarter};
-use crate::trace::channel;
 
 /// Commands to run with `--json`.
 const COMMANDS: [&str; 17] = [
@@ -42,7 +40,7 @@ const COMMANDS: [&str; 17] = [
     "cluster drain 1 --undo",
     "twin get village-0/electricity-meter-0",
     "twin set village-0/luminaire-0 dimmingLevel=40",
-    "twin set village-0/luminaire-0 --clear dimmingLevel",
+    "twin release village-0/luminaire-0 dimmingLevel",
     "command send village-0/luminaire-0 set_level level=40 --timeout 80s --watch",
     "command send-all set_level level=40 --kind luminaire --dry-run",
     "kind get luminaire",
@@ -53,6 +51,9 @@ const COMMANDS: [&str; 17] = [
     "service set village-0/lighting automatic",
     "backup saved",
 ];
+
+/// The fields of the last release whose removal the changelog announces.
+const REMOVED: [&str; 1] = ["dev.kwh_saved: number"];
 
 /// Closed records of these kinds are retired after some days, which may have passed since a release.
 const SHORT_LIVED: [&str; 4] = ["alarm", "job", "tour", "work_order"];
@@ -69,7 +70,6 @@ struct Reopened {
     dev: Child,
     /// The program fails if its standard error is closed.
     _errors: Lines<BufReader<ChildStderr>>,
-    config: ClientConfig,
     client: Client,
 }
 
@@ -93,8 +93,8 @@ impl Reopened {
         let formed = async { while !errors.next_line().await.unwrap().expect("it runs").contains("has formed") {} };
         timeout(TIMEOUT, formed).await.expect("a cluster");
         let config = Profile::load(&profile).unwrap().client_config().unwrap();
-        let client = connected(config.clone(), TIMEOUT).await.unwrap();
-        Self { dir, opened, dev, _errors: errors, config, client }
+        let client = connected(config, TIMEOUT).await.unwrap();
+        Self { dir, opened, dev, _errors: errors, client }
     }
 
     /// The objects that a command prints with `--json`.
@@ -237,23 +237,8 @@ async fn answers(release: &Path) -> BTreeSet<String> {
     for command in COMMANDS {
         add_answers(command, &city.run(command).await, &mut lines);
     }
-    service_control(&city.client, city.config.clone()).await;
     add_answers("dev", &city.stop().await, &mut lines);
     lines
-}
-
-/// The first release had a separate gRPC service for services.
-async fn service_control(client: &Client, config: ClientConfig) {
-    let lighting = ServiceName::new("village-0", "lighting").unwrap();
-    let mut control = ServiceControlClient::new(channel(config).await);
-    for mode in [ServiceMode::Observe, ServiceMode::Active] {
-        let set = client.set_service_mode(&lighting, mode).await.unwrap();
-        let request = ListServicesRequest { parent: "districts/village-0".to_owned() };
-        let listed = control.list_services(request).await.unwrap().into_inner().services;
-        let listed = listed.iter().find(|service| service.name == lighting.as_str()).expect("it is listed");
-        assert_eq!((set.mode(), listed.mode()), (mode, mode));
-        assert!(listed.figures.contains_key("energy_used_kwh") && listed.cursor.is_some(), "{listed:?}");
-    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -277,7 +262,7 @@ async fn released_data_is_found_whole_and_json_keeps_its_fields() {
             None => today.contains(*line),
         };
         let released = std::fs::read_to_string(&file).unwrap();
-        let lost: Vec<_> = released.lines().filter(|line| !is_there(line)).collect();
+        let lost: Vec<_> = released.lines().filter(|line| !is_there(line) && !REMOVED.contains(line)).collect();
         assert!(lost.is_empty(), "{}: {lost:#?} are missing; there are {:?}", file.display(), today.first());
     }
 }

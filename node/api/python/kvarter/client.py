@@ -60,8 +60,6 @@ TRIES_MAX = 8
 PAUSE_MAX_S = 2.0
 STEADY_S = 5.0
 """A stream that lasted this long resets the count of failures."""
-SHUNNED_S = 600.0
-"""Deprecated: replaced by `kvarter.nodes.PROBE_PAUSE_S`."""
 MEMBERS_PAUSE_S = 10.0
 """Between two requests for the cluster's nodes, plus up to as much again at random."""
 REJECTION_PAUSE_S = 300.0
@@ -194,9 +192,8 @@ class Client:
         ca: bytes,
         certificate: bytes | None = None,
         key: bytes | None = None,
-        domain: str = "",
-        *,
         server_name: str = "",
+        *,
         token: str = "",
         token_file: str | Path = "",
         use_proxy: bool | None = None,
@@ -207,7 +204,6 @@ class Client:
         That file is read for each call, so the client keeps working through `kvarter client rotate`.
 
         Each node's certificate must have the host in its endpoint or, if given, `server_name`.
-        `domain` is the former name of `server_name`.
 
         The client calls the nodes directly. With `use_proxy`, it follows gRPC's variables `https_proxy` and `no_proxy`,
         except for nodes on this machine. The default is whether the variable `KVARTER_USE_PROXY` is `true`.
@@ -223,9 +219,9 @@ class Client:
             of_calls = grpc.metadata_call_credentials(self._token)
             self._credentials = grpc.composite_channel_credentials(self._credentials, of_calls)
         self._options: list[tuple[str, Any]] = [("grpc.max_receive_message_length", ANSWER_BYTES_MAX), *KEEPALIVE]
-        if name := server_name or domain:
-            self._options.append(("grpc.ssl_target_name_override", name))
-        self._has_server_name = bool(name)
+        if server_name:
+            self._options.append(("grpc.ssl_target_name_override", server_name))
+        self._has_server_name = bool(server_name)
         self._uses_proxy = os.environ.get("KVARTER_USE_PROXY", "").lower() == "true" if use_proxy is None else use_proxy
         self._nodes = Nodes(endpoints, self._connect)
         self._resolver = Resolver()
@@ -459,17 +455,8 @@ class Client:
         """Gives a device a new sensor or meter. With `correct`, it corrects the last exchange instead.
 
         `old` and `new` are what the two meters showed, by attribute. An implausible count is refused with the cause
-        `ERROR_CAUSE_UNCONFIRMED_COUNT` in the error's `metadata`, unless it is `confirmed`. A correction reads the
-        twin first, and is refused before cluster version 12.
+        `ERROR_CAUSE_UNCONFIRMED_COUNT` in the error's `metadata`, unless it is `confirmed`.
         """
-        # A node of release 0.2.0 ignores `correct` and enters a second exchange. Devices have ids only when no such
-        # node is left.
-        if correct and not (await self.twin(device)).device_id:
-            message = (
-                f"`{device}` has no device id, and corrections of exchanges need cluster version 12: "
-                "upgrade all nodes first"
-            )
-            raise KvarterError(grpc.StatusCode.FAILED_PRECONDITION, "LIMIT", message)
         request = sensor_pb2.ExchangeSensorRequest(
             name=device_in_full(device),
             sensor_id=sensor_id,
@@ -497,7 +484,7 @@ class Client:
         serve the device; without a `client` too, the binding is removed.
 
         Raises `KvarterError` if the cluster refuses. Its reason is `UNCONFIRMED` if the old connector cannot confirm
-        that it stops: stop it, and set `confirmed`. Bindings need cluster version 12.
+        that it stops: stop it, and set `confirmed`.
         """
         if connector == "":
             raise ValueError("name a connector, or give None to bind the device to none")

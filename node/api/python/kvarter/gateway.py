@@ -50,8 +50,6 @@ EXPIRY_INTERVAL_S = 1.0
 CLOCK_ERROR_MAX_S = 60.0
 """Maximum difference to the cluster's clock: commands are remembered for this long after their deadline."""
 DETAIL_BYTES_MAX = 256
-UNCERTAIN_OFFSET = 1_000_000_000
-"""Sent instead of `Reading.uncertain`: a stream may resume on a node before release 0.2.0, which knows only this."""
 HOPS_MAX = 64
 """Moves that are followed without reaching a twin, as in `actors/conventions/src/name.rs`."""
 NAMED_MAX = 5
@@ -232,16 +230,16 @@ class Gateway:
         a warning in the log says why a device is not attached. Values that are `None` are left out.
         Concurrent calls share a batch, which joins the trace of the first that is made within a sampled span.
         """
-        return await self._report(device, observed, values, 0)
+        return await self._report(device, observed, values, is_uncertain=False)
 
     async def report_uncertain(
         self, device: str, *, observed: datetime | None = None, **values: Typed | None
     ) -> dict[str, str]:
         """`report` for values that cannot be trusted, such as the last one of a sensor that has failed."""
-        return await self._report(device, observed, values, UNCERTAIN_OFFSET)
+        return await self._report(device, observed, values, is_uncertain=True)
 
     async def _report(
-        self, device: str, observed: datetime | None, values: dict[str, Typed | None], offset: int
+        self, device: str, observed: datetime | None, values: dict[str, Typed | None], is_uncertain: bool
     ) -> dict[str, str]:
         if observed and observed.utcoffset() is None:
             raise ValueError(
@@ -259,7 +257,7 @@ class Gateway:
         report = Report(len(known))
         for name, attribute, value in known:
             try:
-                reading = _reading(alias, attribute.number + offset, at_us, encode(attribute, value))
+                reading = _reading(alias, attribute.number, at_us, encode(attribute, value), is_uncertain)
             except TypeError:
                 report.tell(name, "WRONG_TYPE")
                 continue
@@ -642,12 +640,16 @@ def _listed(texts: Sequence[str]) -> str:
 
 
 def _text_bytes(reading: gateway_pb2.Reading) -> int:
-    return len(reading.text.encode())
+    return len((reading.text or reading.uncertain.text).encode())
 
 
-def _reading(alias: int, attribute: int, observed_us: int, value: value_pb2.Value) -> gateway_pb2.Reading:
+def _reading(
+    alias: int, attribute: int, observed_us: int, value: value_pb2.Value, is_uncertain: bool
+) -> gateway_pb2.Reading:
     reading = gateway_pb2.Reading(alias=alias, attribute=attribute, observed_us=observed_us)
     match value.WhichOneof("kind"):
+        case _ if is_uncertain:
+            reading.uncertain.CopyFrom(value)
         case "point":
             reading.point.CopyFrom(value.point)
         case str(alternative):

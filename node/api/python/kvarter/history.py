@@ -18,8 +18,8 @@ RESUME_TIMEOUT_S = 60.0
 async def read_history(client: Client, request: ReadHistoryRequest) -> AsyncIterator[ReadHistoryResponse]:
     """Yields the messages of `ReadHistory`, each once, even if nodes fail or the caller pauses.
 
-    The first has the outline. Raises `KvarterError` if no node continues for a minute, if the devices that were
-    already read have changed during an interruption, or if the stream was lost at a node of release 0.2.0.
+    The first has the outline. Raises `KvarterError` if no node continues for a minute, or if the devices that were
+    already read have changed during an interruption.
     """
     rest = ReadHistoryRequest()
     rest.CopyFrom(request)
@@ -32,9 +32,6 @@ async def read_history(client: Client, request: ReadHistoryRequest) -> AsyncIter
             try:
                 async for message in messages:
                     is_outline = message.HasField("outline")
-                    if is_outline and rest.resume_token and not message.resume_token:
-                        # A node of release 0.2.0 has ignored the token.
-                        break
                     if message.resume_token != rest.resume_token:
                         rest.resume_token = message.resume_token
                         failed_at_s.clear()
@@ -49,6 +46,5 @@ async def read_history(client: Client, request: ReadHistoryRequest) -> AsyncIter
             finally:
                 messages.cancel()
         failed_at_s.append(time.monotonic())
-        is_stuck = len(failed_at_s) >= TRIES_MAX and failed_at_s[-1] - failed_at_s[0] >= RESUME_TIMEOUT_S
-        if is_stuck or (has_outline and not rest.resume_token):
+        if len(failed_at_s) >= TRIES_MAX and failed_at_s[-1] - failed_at_s[0] >= RESUME_TIMEOUT_S:
             raise error.for_read()

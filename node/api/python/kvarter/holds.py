@@ -48,13 +48,9 @@ class Holds:
     def update(self, state: gateway_pb2.DesiredState, now_s: float) -> None:
         """Takes a delivery. The attributes that it leaves out stay as they are."""
         self.reached()
-        is_of_older_node = not state.HasField("send_time")
-        if not is_of_older_node:
+        if state.HasField("send_time"):
             self._offset_s = _seconds(state.send_time) - now_s
         for desired in state.attributes:
-            # Older nodes mark a release only by its time.
-            if is_of_older_node and desired.HasField("until_time"):
-                desired.released = _seconds(desired.until_time) <= now_s + self._offset_s
             hold = Hold(desired)
             # A new leader can deliver a value before it ends it. That would take a device that is already handed back.
             self._advance(hold, now_s)

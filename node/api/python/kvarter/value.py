@@ -12,12 +12,12 @@ Given: TypeAlias = Plain | SupportsFloat | datetime
 """Also times, decimals, fractions, and numbers and booleans of numpy."""
 
 
-def to_value(given: Given | None = None, *, plain: Given | None = None) -> value_pb2.Value:
+def to_value(given: Given) -> value_pb2.Value:
     """The message for a value. A pair is a place: latitude and longitude, degrees.
 
-    A `datetime` needs a time zone, and becomes whole seconds since 1970. `plain` is another name for `given`.
+    A `datetime` needs a time zone, and becomes whole seconds since 1970.
     """
-    value: Any = plain if given is None else given
+    value: Any = given
     # Numpy's booleans are neither `bool` nor numbers.
     if getattr(value, "ndim", None) == 0:
         value = value.item()

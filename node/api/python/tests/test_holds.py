@@ -78,11 +78,6 @@ class Ends(unittest.TestCase):
         self.deliver(value(30, PRIORITY_OPERATOR), value(5, 0, 2, attribute=1, released=True), at_s=2)
         self.assertEqual([self.gets(2), self.gets(2), self.gets(2)], [[RELEASE], [30], []])
 
-    def test_an_older_node_marks_a_release_by_its_time(self):
-        self.begin(value(10, PRIORITY_SERVICE))
-        self.holds.update(DesiredState(attributes=[value(10, 0, 3)]), 3)
-        self.assertEqual(self.gets(3), [RELEASE])
-
 
 if __name__ == "__main__":
     unittest.main()

@@ -12,10 +12,10 @@ from kvarter.v1.value_pb2 import QUALITY_GOOD, QUALITY_UNCERTAIN, Value
 LAMP = "districts/yard/devices/lamp"
 
 
-async def send(client: Client, **value: object) -> list[int]:
+async def send(client: Client, offset: int = 0, **value: object) -> list[int]:
     """Sends one level on a new stream, and returns the reasons for its rejection."""
     [level] = [it.number for it in (await client.kind("luminaire")).attributes if it.name == "dimmingLevel"]
-    reading = gateway_pb2.Reading(attribute=level, observed_us=time.time_ns() // 1000, **value)
+    reading = gateway_pb2.Reading(attribute=level + offset, observed_us=time.time_ns() // 1000, **value)
     stream = gateway_pb2_grpc.DeviceGatewayStub(await anext(client.nodes())).Connect(timeout=WAIT_MAX_S)
     await stream.write(gateway_pb2.ConnectRequest(open={}))
     await stream.write(gateway_pb2.ConnectRequest(attach={"devices": [{"device": LAMP, "first": True}]}))
@@ -49,6 +49,8 @@ class Uncertain(OnCluster):
             self.assertEqual(await stored(client), (20, QUALITY_GOOD))
             self.assertEqual(await send(client, uncertain=Value(number=30)), [])
             self.assertEqual(await stored(client), (30, QUALITY_UNCERTAIN))
+            self.assertEqual(await send(client, offset=1_000_000_000, number=40), [])
+            self.assertEqual(await stored(client), (40, QUALITY_UNCERTAIN))
             for absent in ({}, {"uncertain": Value()}):
                 self.assertEqual(await send(client, **absent), [gateway_pb2.READING_REJECTION_REASON_WRONG_TYPE])
 

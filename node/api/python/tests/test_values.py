@@ -72,7 +72,7 @@ class Conversions(unittest.TestCase):
             self.assertEqual((type(value), value), (type(plain), plain))
 
     def test_the_parameter_has_the_names_of_all_releases(self) -> None:
-        self.assertEqual([from_value(it) for it in (to_value(plain=False), to_value(given=0))], [False, 0])
+        self.assertEqual([from_value(it) for it in (to_value(False), to_value(given=0))], [False, 0])
 
     def test_an_unknown_type_is_told_with_its_attribute(self) -> None:
         step = Step("districts/yard")

@@ -1,7 +1,5 @@
 //! The bindings of devices to connectors. Each method takes any number of devices, and returns their outcomes in order.
 
-use tonic::Code;
-
 use super::Client;
 use crate::DeviceName;
 use crate::error::ApiError;
@@ -122,12 +120,9 @@ impl Client {
         Ok(self.call(None, request).await?.outcomes)
     }
 
-    /// Returns numbers that change when bindings do. A node of release 0.2.0 counts as a cluster without bindings.
+    /// Returns numbers that change when bindings do.
     pub async fn binding_revision(&self) -> Result<BindingRevision, ApiError> {
-        match self.call(None, GetBindingRevisionRequest {}).await {
-            Err(ApiError::Rejected { code: Code::Unimplemented, .. }) => Ok(BindingRevision::default()),
-            answer => answer,
-        }
+        self.call(None, GetBindingRevisionRequest {}).await
     }
 
     /// Finds the devices of the whole city that have sensors with these EUIs.

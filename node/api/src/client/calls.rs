@@ -139,9 +139,6 @@ calls! {
         create_personal_link(CreatePersonalLinkRequest) -> v1::PersonalLink: IdempotentWrite,
         log_out(LogOutRequest) -> v1::LogOutResponse: IdempotentWrite,
     }
-    service_control_client::ServiceControlClient {
-        set_service_mode(SetServiceModeRequest) -> v1::Service: Write,
-    }
     kind_service_client::KindServiceClient {
         get_kind(GetKindRequest) -> v1::Kind: Read,
         list_kinds(ListKindsRequest) -> v1::ListKindsResponse: Read,

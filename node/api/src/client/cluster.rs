@@ -2,7 +2,6 @@
 
 use std::time::Duration;
 
-use kvarter_conventions::upgrade::HOLD_KIND;
 use prost_types::Timestamp;
 use tonic::Streaming;
 
@@ -11,17 +10,17 @@ use crate::error::ApiError;
 use crate::v1::{
     BackUpShardRequest, BackUpShardResponse, ClusterStatus, ConfirmBackupKeyRequest, ConfirmRestoreRequest,
     ConfirmTimeRequest, CreatePersonalLinkRequest, DeclareNodeLostRequest, DrainNodeRequest, FinishUpgradeRequest,
-    FinishUpgradeResponse, GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, Kind,
-    ListBackupFilesRequest, ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse,
-    ListLocalReplicasRequest, ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NodeStatus,
-    NoteBackupRequest, NotePortalStoreRequest, OpenPageRequest, PersonalLink, ReadBackupFileRequest,
-    ReadBackupFileResponse, RebuildNodeRequest, RemoveNodeRequest, Restore, WatchMapRequest,
+    FinishUpgradeResponse, GetClusterStatusRequest, GetNodeReportRequest, HoldUpgradeRequest, ListBackupFilesRequest,
+    ListBackupFilesResponse, ListLocalActorsRequest, ListLocalActorsResponse, ListLocalReplicasRequest,
+    ListLocalReplicasResponse, LogOutRequest, MapUpdate, NodeReport, NodeStatus, NoteBackupRequest,
+    NotePortalStoreRequest, OpenPageRequest, PersonalLink, ReadBackupFileRequest, ReadBackupFileResponse,
+    RebuildNodeRequest, RemoveNodeRequest, Restore, WatchMapRequest,
 };
 
 impl ClusterStatus {
-    /// The id of the town. For nodes of earlier releases, that of their cluster.
+    /// The id of the town.
     pub fn town_id(&self) -> &str {
-        if self.town.is_empty() { &self.cluster } else { &self.town }
+        &self.town
     }
 
     /// The restore that waits for [`Client::confirm_restore`].
@@ -36,7 +35,7 @@ impl ClusterStatus {
 }
 
 impl NodeStatus {
-    /// Whether any node knows that this one runs. Unlike the field `running`, this also works with release 0.2.0.
+    /// Whether any node knows that this one runs.
     pub fn is_known_to_run(&self) -> bool {
         self.reachable || self.running
     }
@@ -50,8 +49,7 @@ impl Client {
 
     /// The tag of the language that the town's staff write beside English.
     pub async fn local_language(&self) -> Result<String, ApiError> {
-        let tag = self.cluster_status().await?.local_language;
-        Ok(if tag.is_empty() { "da".to_owned() } else { tag })
+        Ok(self.cluster_status().await?.local_language)
     }
 
     /// Removes a node permanently; its replicas move first. Returns when the removal is decided.
@@ -70,16 +68,8 @@ impl Client {
     }
 
     /// Holds the cluster's version until [`Client::finish_upgrade`], so that nodes can return to their present program.
-    ///
-    /// With nodes from before 0.2.0, this needs the right to change kinds: they store the hold as a retired kind.
     pub async fn hold_upgrade(&self) -> Result<(), ApiError> {
-        match self.call(None, HoldUpgradeRequest {}).await {
-            Err(error) if error.is_unknown_call() => {
-                self.put_kind(Kind { name: HOLD_KIND.to_owned(), ..Kind::default() }).await?;
-                self.delete_kind(HOLD_KIND).await
-            }
-            answer => answer.map(|_held| ()),
-        }
+        self.call(None, HoldUpgradeRequest {}).await.map(|_held| ())
     }
 
     /// Ends the hold, so that the version rises once all nodes support a higher one. That cannot be undone.

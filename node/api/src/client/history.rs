@@ -51,8 +51,8 @@ impl Client {
 impl HistoryStream {
     /// `None` after the last message, and after an error. Cancel safe.
     ///
-    /// Fails if no node continues within `ClientConfig::resume_deadline`, if the devices that were already read have
-    /// changed during an interruption, or if the stream was lost at a node of release 0.2.0.
+    /// Fails if no node continues within `ClientConfig::resume_deadline`, or if the devices that were already read have
+    /// changed during an interruption.
     pub async fn next(&mut self) -> Result<Option<ReadHistoryResponse>, ApiError> {
         while !self.is_over {
             match self.receive().await {
@@ -74,12 +74,6 @@ impl HistoryStream {
 
     async fn receive(&mut self) -> Result<ReadHistoryResponse, ApiError> {
         let message = self.answers.next(None, &self.request).await?;
-        let has_begun_again =
-            message.outline.is_some() && message.resume_token.is_empty() && !self.request.resume_token.is_empty();
-        if has_begun_again {
-            let message = "the node runs a release that cannot continue an export".to_owned();
-            return Err(ApiError::NotApplied { reason: None, message, retry_after: None });
-        }
         if message.resume_token != self.request.resume_token {
             self.request.resume_token = message.resume_token.clone();
             self.losses = 0;
@@ -95,7 +89,7 @@ impl HistoryStream {
         if self.answers.is_open() && error.reason().is_none() {
             self.losses += 1;
         }
-        if self.request.resume_token.is_empty() || self.losses > self.answers.client.config().attempts_max {
+        if self.losses > self.answers.client.config().attempts_max {
             return Err(error.for_read());
         }
         self.answers.fail(error).await

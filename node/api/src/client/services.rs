@@ -2,14 +2,13 @@
 
 use std::time::Duration;
 
-use kvarter_conventions::{DistrictName, ServiceName, unit_symbol, without_drills};
+use kvarter_conventions::{DistrictName, unit_symbol, without_drills};
 
 use super::{Client, TwinSelection};
 use crate::DeviceName;
 use crate::error::ApiError;
 use crate::v1::{
-    Attribute, GetServiceStateRequest, Kind, KindClass, Service, ServiceMode, ServiceState, SetServiceModeRequest,
-    StepServiceRequest, StepServiceResponse, Twin,
+    Attribute, GetServiceStateRequest, Kind, KindClass, ServiceState, StepServiceRequest, StepServiceResponse, Twin,
 };
 use crate::v1::{CheckInputsRequest, InputCheck, ListGainsRequest, ServiceGains};
 
@@ -87,12 +86,6 @@ impl Client {
     /// The gains of the request's first services; call again for the others. It may take six deadlines.
     pub async fn gains(&self, request: ListGainsRequest) -> Result<Vec<ServiceGains>, ApiError> {
         at_least_one(request.names.len(), self.call(None, request).await?.services)
-    }
-
-    /// Deprecated: set the attribute `mode` of the service's twin with [`Client::patch_desired`].
-    pub async fn set_service_mode(&self, name: &ServiceName, mode: ServiceMode) -> Result<Service, ApiError> {
-        let request = SetServiceModeRequest { name: name.to_string(), mode: mode.into() };
-        self.call(Some(name.district()), request).await
     }
 }
 

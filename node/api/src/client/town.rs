@@ -19,8 +19,7 @@ pub(super) struct Town {
 
 impl Client {
     /// From now on, nodes of another town refuse the calls of this client and its clones with `OTHER_TOWN`, which counts
-    /// as an outage. `town` is from [`ClusterStatus::town_id`](crate::v1::ClusterStatus::town_id). Nodes of earlier
-    /// releases refuse nothing.
+    /// as an outage. `town` is from [`ClusterStatus::town_id`](crate::v1::ClusterStatus::town_id).
     pub fn keep_to_town(&self, town: &str) {
         self.shared.town.id.send_replace(town.to_owned());
     }
@@ -32,8 +31,7 @@ impl Client {
         refusals.borrow().clone()
     }
 
-    /// The id of the cluster that has answered last. It changes with a restore. Empty before the first answer, and with
-    /// nodes of earlier releases.
+    /// The id of the cluster that has answered last. It changes with a restore. Empty before the first answer.
     pub fn cluster_id(&self) -> String {
         self.shared.town.cluster.borrow().clone()
     }

@@ -9,13 +9,9 @@ use crate::v1::{
 };
 
 impl Client {
-    /// The town's calendar and its values for services. A node of an earlier release has neither, and its answer is
-    /// not `supported`.
+    /// The town's calendar and its values for services.
     pub async fn town_settings(&self) -> Result<TownSettings, ApiError> {
-        match self.call(None, GetTownSettingsRequest {}).await {
-            Err(error) if error.is_unknown_call() => Ok(TownSettings::default()),
-            answer => answer,
-        }
+        self.call(None, GetTownSettingsRequest {}).await
     }
 
     /// Sets or removes the town's values for one service. Districts keep their own values.

@@ -56,9 +56,6 @@ impl Holds {
         }
         let time = self.time(now);
         for mut desired in state.attributes {
-            let end = time_of(desired.until_time);
-            // Older nodes mark a release only by its time.
-            desired.released |= state.send_time.is_none() && end.is_some_and(|end| end <= time);
             // A new leader can deliver a value before it ends it. That would take a device that is already handed back.
             advance(&mut desired, time, |value| time_of(value.until_time).is_some_and(|end| is_past(end, time)));
             self.first_end = self.first_end.into_iter().chain(time_of(desired.until_time)).min();
@@ -288,13 +285,10 @@ mod tests {
     }
 
     #[test]
-    fn a_slow_program_gets_the_latest_state_and_a_release_from_an_older_node_is_recognised() {
+    fn a_slow_program_gets_the_latest_state() {
         let mut gateway = Gateway::with(value(10.0, Priority::Operator, None), None);
         gateway.deliver(value(20.0, Priority::Operator, None), 1);
         gateway.deliver(value(30.0, Priority::Operator, None), 2);
         assert_eq!(gateway.gets(2), [Some(30.0)]);
-        let attributes = vec![value(30.0, Priority::Unspecified, Some(3))];
-        gateway.holds.update(DesiredState { attributes, ..Default::default() }, gateway.at(3));
-        assert_eq!(gateway.gets(3), [None]);
     }
 }

@@ -1,15 +1,17 @@
-//! Programs that were written against a released API keep working: their messages, calls and imports are still there.
+//! Programs that were written against the last release's API keep working: their messages, calls and imports are still
+//! there.
 //!
-//! Each folder in `node/tests/released` is a release; `node/docs/compatibility.md` says how to add one.
-#![expect(clippy::unwrap_used, clippy::panic, reason = "a test fails by panicking")]
-use std::collections::{BTreeMap, BTreeSet};
+//! `node/docs/compatibility.md` says how to record a new release.
+#![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
+use std::collections::BTreeSet;
 use std::path::Path;
 
 use prost::Message as _;
 use prost_types::{DescriptorProto, EnumDescriptorProto, FileDescriptorSet};
 
-/// An enum that has another name since, in the types of fields. Both are there, with the same values.
-const RENAMED: (&str, &str) = (".kvarter.v1.CommandPriority", ".kvarter.v1.Priority");
+/// The file and the enum whose removal the changelog announces.
+const REMOVED: [&str; 2] =
+    ["kvarter/v1/service_control.proto ", "kvarter/v1/command.proto kvarter.v1.CommandPriority."];
 
 /// A line for each message, field, enum, value, service and method, with all that programs rely on.
 fn interface(protos: &FileDescriptorSet) -> BTreeSet<String> {
@@ -35,7 +37,7 @@ fn add_message(place: &str, message: &DescriptorProto, lines: &mut BTreeSet<Stri
     let place = format!("{place}.{}", message.name());
     lines.extend(message.field.iter().map(|field| {
         let (label, scalar) = (field.label().as_str_name(), field.r#type().as_str_name());
-        let named = if field.type_name() == RENAMED.0 { RENAMED.1 } else { field.type_name() };
+        let named = field.type_name();
         let oneof = field.oneof_index.map(|index| message.oneof_decl[usize::try_from(index).unwrap()].name());
         format!("{place}.{} = {}: {label} {scalar} {named} {oneof:?}", field.name(), field.number())
     }));
@@ -55,38 +57,17 @@ fn today() -> FileDescriptorSet {
     protos
 }
 
-/// The interface of each release. Today's is written where a release has none yet.
-fn releases() -> BTreeMap<String, BTreeSet<String>> {
-    let releases = std::fs::read_dir(Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released")).unwrap();
-    let read = |release: std::io::Result<std::fs::DirEntry>| {
-        let release = release.unwrap();
-        let file = release.path().join("protos.fds");
-        if !file.exists() {
-            std::fs::write(&file, today().encode_to_vec()).unwrap();
-            panic!("{} was missing and is written now", file.display());
-        }
-        let protos = FileDescriptorSet::decode(&*std::fs::read(file).unwrap()).unwrap();
-        (release.file_name().into_string().unwrap(), interface(&protos))
-    };
-    releases.map(read).collect()
-}
-
 #[test]
 fn released_protos_are_still_served() {
-    let today = interface(&today());
-    for (release, released) in releases() {
-        let lost: Vec<_> = released.difference(&today).collect();
-        assert!(lost.is_empty(), "{release} had these, and today's protos do not:\n{lost:#?}");
+    let file = Path::new(env!("CARGO_MANIFEST_DIR")).join("../tests/released/0.3.0/protos.fds");
+    if !file.exists() {
+        std::fs::write(&file, today().encode_to_vec()).unwrap();
+        panic!("{} was missing and is written now", file.display());
     }
-}
-
-#[test]
-fn items_that_a_release_removed_are_detected() {
-    let releases = releases();
-    let lost: Vec<_> = releases["56f42bf"].difference(&releases["21e0c95"]).collect();
-    let is_lost = |what: &str| lost.iter().any(|line| line.contains(what));
-    for what in [".ServiceControl.ListServices: ", ".Service.mode = 2: ", ".COMMAND_PRIORITY_OPERATOR = 2"] {
-        assert!(is_lost(what), "{what} is not among {lost:#?}");
+    let released = interface(&FileDescriptorSet::decode(&*std::fs::read(file).unwrap()).unwrap());
+    let mut lost = &released - &interface(&today());
+    for removed in REMOVED {
+        assert_ne!(lost.extract_if(.., |line| line.starts_with(removed)).count(), 0, "{removed} is still there");
     }
-    assert!(!is_lost("gateway.proto"), "{lost:#?}");
+    assert!(lost.is_empty(), "the last release had these, and today's protos do not:\n{lost:#?}");
 }

@@ -55,13 +55,13 @@ pub(crate) struct PublishArguments {
     #[arg(long)]
     pub(super) title: Option<String>,
     /// The title in the town's local language, by default Danish, if it differs
-    #[arg(long, alias = "title-da", value_name = "TITLE")]
+    #[arg(long, value_name = "TITLE")]
     pub(super) title_local: Option<String>,
     /// What the data are, and how they are collected
     #[arg(long, value_name = "TEXT")]
     pub(super) description: Option<String>,
     /// The description in the local language, if it differs
-    #[arg(long, alias = "description-da", value_name = "TEXT")]
+    #[arg(long, value_name = "TEXT")]
     pub(super) description_local: Option<String>,
     /// CC-BY-4.0, CC0-1.0, or the URL of another licence
     #[arg(long, alias = "license", value_parser = parse_licence)]

@@ -44,13 +44,13 @@ pub(crate) struct Message {
     #[arg(long, value_name = "TEXT", requires = "headline_local")]
     headline: Option<String>,
     /// The same in the town's local language, by default Danish
-    #[arg(long, alias = "headline-da", value_name = "TEXT", requires = "headline")]
+    #[arg(long, value_name = "TEXT", requires = "headline")]
     headline_local: Option<String>,
     /// Another English instruction
     #[arg(long, value_name = "TEXT", requires = "instruction_local")]
     instruction: Option<String>,
     /// The same in the local language
-    #[arg(long, alias = "instruction-da", value_name = "TEXT", requires = "instruction")]
+    #[arg(long, value_name = "TEXT", requires = "instruction")]
     instruction_local: Option<String>,
     /// How long it is valid, e.g. 3h [default: the playbook's hours]
     #[arg(long = "for", value_name = "TIME", value_parser = duration::parse)]

@@ -51,7 +51,7 @@ pub(crate) struct Change {
     #[arg(value_parser = crate::device_name::parse)]
     device: DeviceName,
     /// Attributes to set
-    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = ["clear", "at", "labels", "expected_interval_s", "expected_delay_s", "silent_hours"])]
+    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = ["at", "labels", "expected_interval_s", "expected_delay_s", "silent_hours"])]
     set: Vec<(String, String)>,
     /// Place of the twin, e.g. 56.15,10.21
     #[arg(long, value_name = "LAT,LON", value_parser = value::parse_place, allow_hyphen_values = true)]
@@ -69,9 +69,6 @@ pub(crate) struct Change {
     /// night of a solar plant; `never`: not even that
     #[arg(long, value_name = "HOURS", value_parser = value::parse_silent_hours)]
     silent_hours: Option<String>,
-    /// Deprecated: `kvarter twin release`
-    #[arg(long, value_name = "ATTRIBUTE", hide = true)]
-    clear: Vec<String>,
     /// How long to hold the values, e.g. 2h; `forever`: until you release them
     #[arg(long = "for", value_name = "TIME", value_parser = duration::parse_hold, default_value = "forever")]
     hold_time: HoldTime,
@@ -149,7 +146,6 @@ impl Change {
             |value: &DesiredValue| kind.attributes.iter().any(|it| it.name == value.attribute && it.property);
         let values = set.iter().filter_map(|it| Some((it.attribute.as_str(), it.value.as_ref()?)));
         let done = match self.hold_time {
-            _ if set.is_empty() && description.is_empty() => "released".to_owned(),
             HoldTime::Forever if set.iter().all(is_property) => {
                 let values = values.clone().map(|(name, value)| show::assignment(&kind, name, value, &zone));
                 format!("set {}", values.chain(description.changes()).collect::<Vec<_>>().join(", "))
@@ -164,7 +160,6 @@ impl Change {
         }
         let request = PatchDesiredRequest {
             name: self.device.to_string(),
-            clear: self.clear,
             set,
             if_version: self.if_version.unwrap_or_default(),
             priority: self.priority.into(),

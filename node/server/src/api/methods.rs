@@ -68,7 +68,7 @@ impl Method {
                 method,
                 "ErasePersonalData" | "DisclosePersonalData" | "DeclarePersonal" | "CheckRegistrations"
             )
-            || matches!(method, "ListTwins" | "ListServices" | "ImportReadings" | "PreviewList" | "DeleteKind");
+            || matches!(method, "ListTwins" | "ImportReadings" | "PreviewList" | "DeleteKind");
         let is_stream = method.starts_with("Watch")
             || matches!(
                 method,
@@ -191,8 +191,6 @@ fn need(service: &str, method: &str) -> Option<Need> {
         ("PageService", "CreatePersonalLink") => Everywhere(&[ManageClients]),
         ("PageService", "LogOut") => Nothing,
 
-        ("ServiceControl", "ListServices") => Somewhere(&[Read]),
-        ("ServiceControl", "SetServiceMode") => Somewhere(&[Configure]),
         ("ServiceResults", "CheckInputs" | "ListGains") => Somewhere(&[Read]),
         ("ServiceSteps", "GetServiceState" | "GetServiceInputs" | "StepService") => Somewhere(&[RunService]),
 

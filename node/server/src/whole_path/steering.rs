@@ -70,7 +70,6 @@ fn attempts(pump: &str, kind: &Json) -> Vec<(&'static str, Json, Code)> {
     };
     let readings =
         json!([{"device": pump, "attribute": "speed", "observeTime": "2026-05-31T00:00:00Z", "value": {"number": 80}}]);
-    let flood = "districts/quay/services/flood";
     let labels = json!({"serial": "new"});
     vec![
         register(json!({"name": twin, "kind": "pump", "labels": {"serial": "other"}})),
@@ -104,8 +103,6 @@ fn attempts(pump: &str, kind: &Json) -> Vec<(&'static str, Json, Code)> {
             kind["safeAfterS"] = json!(1);
         }),
         ("KindService/DeleteKind", json!({"name": "pump"}), Code::FailedPrecondition),
-        tried("ServiceControl/SetServiceMode", json!({"name": flood, "mode": "SERVICE_MODE_ACTIVE"})),
-        tried("ServiceControl/SetServiceMode", json!({"name": flood, "mode": "SERVICE_MODE_OBSERVE"})),
         tried("TownService/UpdateTownSettings", json!({"kind": "buildings", "set": {"co2Max": {"number": 900}}})),
         tried("TownService/UpdateCalendar", json!({"addDays": ["06-01"]})),
         (

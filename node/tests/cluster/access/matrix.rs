@@ -125,7 +125,6 @@ fn rules_of_twins() -> Vec<Rule> {
     let list = r#"{"content": "ZGV2aWNlLGtpbmQsdmVuZG9yCnF1YXkvbGFtcC0xLGx1bWluYWlyZSxhCg=="}"#;
     let service = r#"{"name": "districts/DISTRICT/devices/loud-reports", "kind": "loud_reports"}"#;
     let step = r#"{"name": "districts/DISTRICT/devices/loud-reports", "kind": "loud_reports", "expected": {"shard": SHARD}, "cursor": {"shard": SHARD}}"#;
-    let mode = r#"{"name": "districts/DISTRICT/services/loud-reports", "mode": "SERVICE_MODE_OBSERVE"}"#;
     let patch = r#"{"name": "TWIN", "priority": "PRIORITY", "holdTime": "60s", "set": [{"attribute": "dimmingLevel", "value": {"number": 30}}]}"#;
     let registration = r#"{"devices": [{"name": "TWIN", "kind": "luminaire", "labels": {"vendor": "a"}}]}"#;
     let preview = r#"{"plan": {"parent": "districts/-", "kind": "luminaire", "holdTime": "60s", "action": "set_level", "arguments": [{"name": "level", "value": {"number": 50}}]}}"#;
@@ -171,8 +170,6 @@ fn rules_of_twins() -> Vec<Rule> {
         rule("ServiceSteps/StepService", "service admin", step),
         rule("ServiceSteps/GetServiceInputs", "service admin", service),
         rule("ServiceSteps/GetServiceState", "service admin", r#"{"name": "districts/DISTRICT/devices/loud-reports"}"#),
-        rule("ServiceControl/ListServices", READERS, r#"{"parent": "districts/-"}"#).answers(Code::Ok, "loud-reports"),
-        rule("ServiceControl/SetServiceMode", "engineer admin", mode),
         rule("OpenDataService/ListPublishedTwins", READERS, r#"{"dataSet": "TWIN"}"#)
             .answers(Code::NotFound, "no data set"),
         rule("OpenDataService/GetPublishedHistory", READERS, r#"{"dataSet": "TWIN"}"#)

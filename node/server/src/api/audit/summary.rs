@@ -11,7 +11,7 @@ use kvarter_actors::{Catalog, Kind, is_impersonal};
 use kvarter_api::v1::{self, value};
 use kvarter_conventions::addresses::addresses_in;
 use kvarter_conventions::time::{DAY_S, HOUR_S};
-use kvarter_conventions::{CommandName, DeviceName, DistrictName, ServiceName};
+use kvarter_conventions::{CommandName, DeviceName, DistrictName};
 use prost_reflect::{DynamicMessage, FieldDescriptor, ReflectMessage as _, Value};
 
 /// Maximum number of characters in a summary. A longer one is truncated.
@@ -344,8 +344,7 @@ fn is_shown(field: &str, text: &str) -> bool {
 /// Returns the twin or district that `name` refers to, or `None` if the name is malformed.
 fn object(name: &str) -> Option<String> {
     let of_command = || Some(name.parse::<CommandName>().ok()?.parts().0);
-    let of_service = || DeviceName::from_short(&name.parse::<ServiceName>().ok()?.short()).ok();
-    let twin = name.parse::<DeviceName>().ok().or_else(of_command).or_else(of_service);
+    let twin = name.parse::<DeviceName>().ok().or_else(of_command);
     twin.map(String::from).or_else(|| name.parse::<DistrictName>().ok().map(String::from))
 }
 
