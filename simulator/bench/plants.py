@@ -6,7 +6,6 @@ Each connector runs as a client of its own, with the role `gateway` in the two d
 import json
 import shutil
 import socket
-import subprocess
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import ExitStack, contextmanager
@@ -71,12 +70,8 @@ def resource(name: str) -> str:
     return f"districts/{district}/devices/{device}"
 
 
-def why_unavailable(older: Launcher) -> str | None:
-    if not MOSQUITTO:
-        return "Mosquitto is not installed"
-    if subprocess.run([older.program, "twin", "move", "--help"], capture_output=True, check=False).returncode:
-        return "the older program cannot move devices"
-    return None
+def why_unavailable() -> str | None:
+    return None if MOSQUITTO else "Mosquitto is not installed"
 
 
 class Plants:

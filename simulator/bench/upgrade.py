@@ -4,7 +4,7 @@
 The older program runs its simulated town, and `kvarter-chaos witness` adds a load of its own. The upgrade is
 held. All nodes are upgraded, write history and a backup, and return to the older program, which must read both. Then
 they are upgraded again, and the upgrade is finished.
-If Mosquitto is installed and the older program can move devices, the town also has held and moved pumps behind an MQTT
+If Mosquitto is installed, the town also has held and moved pumps behind an MQTT
 and a Modbus connector. These change their program with the last node, and every pump must keep its order.
 Starts its own cluster on loopback, and ends it. A run that fails keeps its directory.
 """
@@ -217,7 +217,7 @@ def main() -> None:
     os.chdir(directory)
     print(f"data and logs are in {directory}", flush=True)
     released = Launcher(str(older), directory)
-    obstacle = "--no-plants is given" if options.no_plants else why_unavailable(released)
+    obstacle = "--no-plants is given" if options.no_plants else why_unavailable()
     if obstacle:
         print(f"the town has no pumps behind connectors: {obstacle}", flush=True)
     plants = None if obstacle else Plants(released)

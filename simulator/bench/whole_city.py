@@ -45,12 +45,6 @@ READINGS_PER_SECOND_MAX = 100_000_000
 """The highest limit that a node allows for a client. With the default, filling the twins would take much longer."""
 SHOWN_LINES_MAX = 10
 """Of each log, after a failure."""
-LATER_ATTRIBUTES = [
-    ("building", 12, "energyConsumed", "type: number, unit: KWH, summary: counter, interval_s: 3600"),
-    ("water_pump", 4, "energyConsumed", "type: number, unit: KWH, summary: counter, interval_s: 3600"),
-    ("connector", 10, "messagesUnsent", "type: integer"),
-]
-"""The simulator needs these, and programs before cluster version 10 lack them."""
 FIRST_RECORDS = [
     "twin register city/report-1 --kind report --at 55.68,12.57 category=lamp description=Dark",
     "twin register city/idea-1 --kind idea proposedTitle=Benches proposal=Benches",
@@ -94,18 +88,6 @@ def post_levels(port: int, stop: Event) -> None:
         count += 1
         message = json.dumps({"fillingLevel": count % 53 / 100}).encode()
         sensors.open(f"http://127.0.0.1:{port}/devices/bin-{count % BINS}", message, WAIT_MAX_S).close()
-
-
-def extend_older_kinds(launcher: Launcher) -> None:
-    """So that an older program can be measured with the same load."""
-    for kind, number, name, fields in LATER_ATTRIBUTES:
-        text = launcher.ask("kind", "get", kind, "--yaml")
-        if f'name: "{name}"' not in text:
-            previous = f"\n  - {{number: {number - 1}, "
-            end = text.index("\n", text.index(previous) + 1)
-            file = launcher.directory / f"{kind}.yaml"
-            file.write_text(f"{text[:end]}\n  - {{number: {number}, name: {name}, {fields}}}{text[end:]}")
-            launcher.ask("kind", "put", str(file))
 
 
 def start_other_systems(launcher: Launcher) -> None:
@@ -226,7 +208,6 @@ def finish_warm_up(warm_s: float, clients: list[Future[None]]) -> None:
 def play(launcher: Launcher, options: argparse.Namespace) -> None:
     nodes = json.loads((launcher.directory / "cluster/fleet.json").read_text())
     pids = [node["pid"] for node in nodes]
-    extend_older_kinds(launcher)
     profile = launcher.directory / "connector.toml"
     launcher.add_connector(CONNECTOR, profile)
     with socket.create_server(("127.0.0.1", 0)) as free:

@@ -215,7 +215,6 @@ fn was_never_sent(status: &Status) -> bool {
 /// The status message with its causes: "transport error" alone does not help.
 fn described(status: &Status) -> String {
     let mut text = match (status.message(), status.code()) {
-        // Nodes of releases with roles give a message.
         ("" | "there is no such method", Code::Unimplemented) => {
             "the node does not know this call: upgrade it to the client's version".to_owned()
         }

@@ -1,13 +1,12 @@
 //! `kvarter cluster`: the state of the cluster for operators, and its nodes.
 
 mod actors;
-mod can_stop;
+pub(crate) mod can_stop;
 pub(super) mod complaint;
 pub(crate) mod concentration;
 pub(crate) mod links;
 pub(crate) mod nodes;
 pub(crate) mod parts;
-pub(crate) mod redundancy;
 mod status;
 mod time;
 mod trouble;

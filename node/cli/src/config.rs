@@ -14,7 +14,7 @@ use std::time::Duration;
 use anyhow::Context;
 use kvarter_access::{CERTIFICATES, Role};
 use kvarter_api::v1::{self, DesiredValue, PatchDesiredRequest, Priority, RoleBinding, Twin};
-use kvarter_api::{ApiError, Client, DeviceName};
+use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::{HolderKind, short};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
@@ -136,10 +136,7 @@ fn of_services(services: &[Twin]) -> BTreeMap<String, BTreeMap<String, Json>> {
 
 /// Without the bindings of the nodes' settings, and without the one that would open another cluster to all certificates.
 async fn roles(client: &Client) -> anyhow::Result<Vec<Portable>> {
-    let bindings = match client.bindings("").await {
-        Err(ApiError::Rejected { code: tonic::Code::Unimplemented, .. }) => Vec::new(),
-        bindings => bindings?,
-    };
+    let bindings = client.bindings("").await?;
     let is_initial = |binding: &RoleBinding| binding.subject == CERTIFICATES && binding.role == Role::ADMIN;
     Ok(bindings.iter().filter(|binding| !binding.configured && !is_initial(binding)).map(Portable::of).collect())
 }

@@ -7,27 +7,23 @@ use kvarter_api::v1::{AccessScope, Device, ErrorReason, ScopedPermission};
 use kvarter_api::{ApiError, Client};
 use kvarter_conventions::short;
 
-/// `None`: the cluster is of a release without roles, and allows everything.
-pub(crate) struct Permissions(Option<Vec<ScopedPermission>>);
+pub(crate) struct Permissions(Vec<ScopedPermission>);
 
 impl Permissions {
     pub(crate) async fn read(client: &Client) -> Result<Self, ApiError> {
-        match client.caller().await {
-            Err(ApiError::Rejected { code: tonic::Code::Unimplemented, .. }) => Ok(Self(None)),
-            caller => Ok(Self(Some(caller?.permissions))),
-        }
+        Ok(Self(client.caller().await?.permissions))
     }
 
     pub(crate) fn allows(&self, permission: Permission, target: Target<'_>) -> bool {
-        let Some(held) = &self.0 else { return true };
-        let mut scopes = held.iter().filter(|held| held.permission == permission.name()).flat_map(|held| &held.scopes);
+        let mut scopes =
+            self.0.iter().filter(|held| held.permission == permission.name()).flat_map(|held| &held.scopes);
         scopes.any(|scope| scope_of(scope).contains(target))
     }
 
     /// Whether the permission holds for all twins of `kind`, in every district.
     pub(crate) fn allows_for_kind(&self, permission: Permission, kind: &str) -> bool {
-        let Some(held) = &self.0 else { return true };
-        let mut scopes = held.iter().filter(|held| held.permission == permission.name()).flat_map(|held| &held.scopes);
+        let mut scopes =
+            self.0.iter().filter(|held| held.permission == permission.name()).flat_map(|held| &held.scopes);
         scopes.any(|scope| {
             let has_kind = scope.kinds.is_empty() || scope.kinds.iter().any(|own| own == kind);
             has_kind && scope.districts.is_empty() && scope.labels.is_empty()
@@ -62,13 +58,12 @@ mod tests {
     #[test]
     fn only_twins_in_a_scope_of_the_permission_pass() {
         let scopes = vec![AccessScope { districts: vec!["districts/quay".to_owned()], ..AccessScope::default() }];
-        let permissions = Permissions(Some(vec![ScopedPermission { permission: "steer".to_owned(), scopes }]));
+        let permissions = Permissions(vec![ScopedPermission { permission: "steer".to_owned(), scopes }]);
         let lamp = |district: &str| Device { name: format!("districts/{district}/devices/lamp"), ..Device::default() };
         assert!(permissions.check(Permission::Steer, &lamp("quay")).is_ok());
         assert!(permissions.check(Permission::Configure, &lamp("quay")).is_err());
         assert!(!permissions.allows_for_kind(Permission::Steer, "lighting"));
         let refusal = permissions.check(Permission::Steer, &lamp("park")).unwrap_err();
         assert!(refusal.to_string().contains("`steer` for `park/lamp`"), "{refusal}");
-        assert!(Permissions(None).check(Permission::Configure, &lamp("park")).is_ok());
     }
 }

@@ -23,7 +23,7 @@ impl Defaults {
     pub(crate) async fn read(client: &Client) -> anyhow::Result<Self> {
         let names = [DeviceName::from_short("city/district")?, DeviceName::from_short("city/forecast")?];
         let twins = match client.twins_named(&names, Duration::ZERO).await {
-            // The caller may not read them, or the cluster is of an earlier release.
+            // The caller may not read them.
             Err(ApiError::Rejected { .. }) => Vec::new(),
             twins => twins?,
         };

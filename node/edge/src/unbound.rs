@@ -1,7 +1,7 @@
 //! Finds the devices that a connector serves only because of a role that `edge.toml` does not ask for.
 //!
-//! A connector keeps its rights to a bound device in any district. For a device that has moved without a binding, as all
-//! do before cluster version 12, a person grants it a role in the new district. Revoking that role would cut the device off.
+//! A connector keeps its rights to a bound device in any district. For a device that has moved without a binding, a
+//! person grants it a role in the new district. Revoking that role would cut the device off.
 
 use kvarter_api::v1::{Device, Twin};
 use kvarter_conventions::last_part;

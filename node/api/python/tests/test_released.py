@@ -15,8 +15,12 @@ from kvarter import Client, Gateway
 from kvarter.blocking import wait, within
 
 RELEASE = ROOT / "node/tests/released/0.3.0/python.tar.gz"
-CHANGED = {"kvarter.client.SHUNNED_S", "kvarter.client.Client.__init__(domain)"} | {
-    f"kvarter.value.to_value({parameter})" for parameter in ("given", "plain")
+CHANGED = {
+    "kvarter.client.Client.__init__(domain)",
+    "kvarter.client.SHUNNED_S",
+    "kvarter.gateway.UNCERTAIN_OFFSET",
+    "kvarter.value.to_value(given)",
+    "kvarter.value.to_value(plain)",
 }
 """The names and parameters whose changes the changelog announces."""
 

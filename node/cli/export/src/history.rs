@@ -121,9 +121,6 @@ impl Export<'_> {
             (Err(error), Some(NameOrId::Name(device))) if error.is_not_found() && self.attributes.is_empty() => {
                 return Err(anyhow::Error::msg(NotRegistered(device)));
             }
-            (Err(error), _) if error.is_unknown_call() => {
-                bail!("a node runs an older version, which cannot do this: upgrade all nodes first")
-            }
             (opened, _) => opened?,
         };
         if outline.kinds.is_empty() {

@@ -9,10 +9,12 @@ use serde_json::json;
 use tokio::time::Instant;
 
 use super::nodes::{NodeWord, POLL_INTERVAL, name};
-use super::redundancy::{self, REPLICAS_MIN};
 use super::status::{first_of, shard_name};
 use super::trouble::troubles;
 use crate::call::succeed_if;
+
+/// With fewer replicas, a shard stops when one node fails.
+pub(crate) const REPLICAS_MIN: usize = 3;
 
 /// Checks `node`, or each node if it is `None`. Repeats the check for up to `wait` while it fails.
 pub(super) async fn run(client: &Client, output: Output, node: Option<NodeWord>, wait: Duration) -> anyhow::Result<()> {
@@ -26,7 +28,7 @@ pub(super) async fn run(client: &Client, output: Output, node: Option<NodeWord>,
                 "node": found.map(|node| node.id),
                 "can_stop": shards.is_empty(),
                 "endangered_shards": shards,
-                "verified": redundancy::unverified(&status).is_none(),
+                "verified": true,
             });
             output.print(&json, verdict(&status, found, &shards))?;
             return succeed_if(shards.is_empty());
@@ -43,7 +45,7 @@ fn is_redundant(shard: &ShardStatus) -> bool {
 /// The shards that have no healthy majority without `node`, or without some node if it is `None`.
 fn endangered(status: &ClusterStatus, node: Option<&NodeStatus>) -> Vec<u32> {
     let is_meant = |id: u64| node.is_none_or(|node| node.id == id);
-    let needs_it = |shard: &ShardStatus| redundancy::needed_nodes(status, shard).into_iter().any(is_meant);
+    let needs_it = |shard: &ShardStatus| shard.needed_nodes.iter().copied().any(is_meant);
     status.shards.iter().filter(|shard| is_redundant(shard) && needs_it(shard)).map(|shard| shard.shard).collect()
 }
 
@@ -53,7 +55,6 @@ fn verdict(status: &ClusterStatus, node: Option<&NodeStatus>, endangered: &[u32]
         if !status.shards.iter().all(is_redundant) {
             lines.push("note: shards with fewer than three replicas do not work while one is stopped".to_owned());
         }
-        lines.extend(redundancy::unverified(status).map(|note| format!("note: {note}")));
         return lines.join("\n");
     }
     let shards: Vec<String> = endangered.iter().copied().map(shard_name).collect();
@@ -70,7 +71,6 @@ fn verdict(status: &ClusterStatus, node: Option<&NodeStatus>, endangered: &[u32]
 mod tests {
     use super::*;
 
-    /// Three nodes, as one of release 0.2.0 reports them.
     fn status() -> ClusterStatus {
         let node = |id: u64| NodeStatus {
             id,
@@ -90,7 +90,7 @@ mod tests {
 
     #[test]
     fn a_node_that_a_shard_needs_cannot_be_stopped_although_all_answer() {
-        let mut status = ClusterStatus { round_trip_max: Some(prost_types::Duration::default()), ..status() };
+        let mut status = status();
         assert!(endangered(&status, None).is_empty());
         status.shards[0].needed_nodes = vec![2];
         assert_eq!(can_stop(&status), [true, false, true]);
@@ -98,18 +98,10 @@ mod tests {
     }
 
     #[test]
-    fn with_an_earlier_release_the_nodes_that_answer_are_counted() {
-        let mut status = status();
-        assert_eq!(can_stop(&status), [true; 3]);
-        assert!(verdict(&status, None, &[]).contains("cannot be checked"));
-        status.nodes[0].reachable = false;
-        assert_eq!(can_stop(&status), [true, false, false]);
-    }
-
-    #[test]
     fn a_shard_with_one_replica_does_not_block_a_stop_for_ever() {
         let mut status = status();
         status.shards[0].replicas = vec![1];
+        status.shards[0].needed_nodes = vec![1];
         assert_eq!(can_stop(&status), [true; 3]);
         assert!(verdict(&status, None, &[]).contains("fewer than three replicas"));
     }

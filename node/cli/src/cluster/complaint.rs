@@ -1,7 +1,6 @@
 //! The complaints of a node, and what each is about. Pure.
 
 use kvarter_api::v1::NodeStatus;
-use kvarter_records::sentences::complaint_code;
 
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) enum Topic {
@@ -56,9 +55,7 @@ pub(crate) struct Complaint<'n> {
 }
 
 pub(crate) fn complaints_of(node: &NodeStatus) -> impl Iterator<Item = Complaint<'_>> {
-    node.complaints.iter().enumerate().map(|(index, text)| {
-        // Nodes of earlier releases give no codes.
-        let code = node.complaint_codes.get(index).cloned().unwrap_or_else(|| complaint_code(text));
+    node.complaints.iter().zip(&node.complaint_codes).map(|(text, code)| {
         let known = TOPICS.iter().find(|(_, codes)| codes.contains(&code.as_str()));
         let topic = known.map_or(Topic::Other, |(topic, _)| *topic);
         Complaint { text, topic, has_expired: code.ends_with("_expired") }

@@ -11,7 +11,6 @@ use super::complaint::{Topic, complaints_of};
 use super::concentration::{self, REMEDY};
 use super::links::duration;
 use super::parts::{self, ShownPart};
-use super::redundancy;
 use super::trouble::troubles;
 use crate::json::{fields, time};
 use crate::role::OPEN_TO_CERTIFICATES;
@@ -74,7 +73,7 @@ pub(crate) fn status_text(status: &ClusterStatus, parts: &[ShownPart]) -> String
         let zone = TimeZone::get(&status.time_zone).unwrap_or(TimeZone::UTC);
         paragraphs.push(parts::table(parts, now, &zone).to_string());
     }
-    paragraphs.extend(version_text(status));
+    paragraphs.push(version_text(status));
     paragraphs.push(recovery_text(status));
     paragraphs.extend(status.open_to_certificates.then(|| format!("warning: {OPEN_TO_CERTIFICATES}")));
     paragraphs.join("\n\n")
@@ -93,13 +92,9 @@ fn fault_counts(status: &ClusterStatus) -> String {
     text
 }
 
-fn version_text(status: &ClusterStatus) -> Option<String> {
-    let hold = match status.upgrade_held {
-        Some(true) => ", HELD until `kvarter cluster upgrade finish`",
-        Some(false) => "",
-        None => " (this node is too old to report a hold or releases)",
-    };
-    (status.cluster_version > 0).then(|| format!("cluster version: {}{hold}", status.cluster_version))
+fn version_text(status: &ClusterStatus) -> String {
+    let hold = if status.upgrade_held() { ", HELD until `kvarter cluster upgrade finish`" } else { "" };
+    format!("cluster version: {}{hold}", status.cluster_version)
 }
 
 fn recovery_text(status: &ClusterStatus) -> String {
@@ -179,10 +174,8 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
     let shards = status.shards.iter();
     let shards = shards.map(|shard| {
         let lagging = shard.lagging.iter().map(|replica| fields!(replica: node; "lag_s": seconds(replica.lag)));
-        fields!(shard: shard, leader, replicas, moving, leaving, term, applied_index;
+        fields!(shard: shard, leader, replicas, moving, leaving, term, applied_index, spare_nodes, needed_nodes;
             "lagging": lagging.collect::<Vec<_>>(),
-            "spare_nodes": redundancy::spare_nodes(status, shard),
-            "needed_nodes": redundancy::needed_nodes(status, shard),
             "majority_machine": (!shard.majority_machine.is_empty()).then_some(&shard.majority_machine),
             "majority_zone": (!shard.majority_zone.is_empty()).then_some(&shard.majority_zone),
             "stopped_since": time(shard.stopped_since.as_ref()))
@@ -194,9 +187,9 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
         .map(|link| fields!(link: from, to, failure; "silent_since": time(link.silent_since.as_ref())));
     let slow_links =
         status.slow_links.iter().map(|link| fields!(link: from, to; "round_trip_s": seconds(link.round_trip)));
-    fields!(status: cluster, answered_by, removed_nodes, replication_factor, latest_backup_lacks, upgrade_held;
+    fields!(status: cluster, answered_by, removed_nodes, replication_factor, latest_backup_lacks, upgrade_held,
+        cluster_version;
         "town": status.town_id(),
-        "cluster_version": (status.cluster_version > 0).then_some(status.cluster_version),
         "restores": status.restores.iter().map(crate::json::restore).collect::<Vec<_>>(),
         "backups_undeleted_since": time(status.backups_undeleted_since.as_ref()),
         "failed_backup": time(status.failed_backup.as_ref()),
@@ -206,7 +199,7 @@ pub(super) fn status_json(status: &ClusterStatus, parts: Option<&[ShownPart]>) -
         "latest_rehearsal": time(status.latest_rehearsal.as_ref()),
         "broken_links": broken_links.collect::<Vec<_>>(),
         "slow_links": slow_links.collect::<Vec<_>>(),
-        "verified": redundancy::unverified(status).is_none(),
+        "verified": true,
         "parts": parts,
         "nodes": nodes.collect::<Vec<_>>(),
         "shards": shards.collect::<Vec<_>>(),
@@ -257,15 +250,6 @@ mod tests {
         assert_eq!(replicas_text(&shard), "1,2,4 (moving)");
         shard.moving = false;
         assert_eq!(replicas_text(&shard), "1,2,4");
-    }
-
-    #[test]
-    fn the_clusters_version_is_null_if_the_node_is_too_old_to_report_it() {
-        let version = |cluster_version| {
-            let status = ClusterStatus { cluster_version, ..ClusterStatus::default() };
-            status_json(&status, None)["cluster_version"].clone()
-        };
-        assert_eq!([version(10), version(0)], [json!(10), Json::Null]);
     }
 
     #[test]

@@ -54,7 +54,7 @@ impl Call for TimeCommand {
 
 pub(super) async fn show(client: &Client, output: Output) -> anyhow::Result<()> {
     let status = client.cluster_status().await?;
-    let calendar = status.calendar.context("the node runs release 0.1.0, which reports no time: upgrade it")?;
+    let calendar = status.calendar.context("the node has reported no time")?;
     let of_node = |node: &NodeStatus| json!({ "id": node.id, "name": node.name, "clock_offset_s": offset(node).map(|it| it.as_secs_f64()) });
     let json = json!({
         "time": crate::json::time(calendar.time.as_ref()),

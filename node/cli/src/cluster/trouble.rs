@@ -9,9 +9,9 @@ use kvarter_kit::{counted, time};
 use prost_types::Timestamp;
 
 use super::complaint::{Complaint, Topic, complaints_of};
+use super::links;
 use super::nodes::{name, ordinal};
 use super::status::{first_of, shard_name};
-use super::{links, redundancy};
 
 /// A paragraph for each problem; none if all is well. Links come first, since they may be the cause of the others.
 pub(super) fn troubles(status: &ClusterStatus) -> Vec<String> {
@@ -129,14 +129,14 @@ fn of_silent(status: &ClusterStatus, node: &NodeStatus) -> String {
             )
         }
     };
-    let can_write = status.shards.iter().all(|shard| redundancy::spare_nodes(status, shard).is_some());
+    let can_write = status.shards.iter().all(|shard| shard.spare_nodes.is_some());
     let effect = if can_write { "all shards can write" } else { "some shards have no healthy majority" };
     format!("{name} has not answered at {} since {since}; {effect}\n  {help}", node.peer_address)
 }
 
 fn of_reverted(status: &ClusterStatus, node: &NodeStatus) -> String {
     let has_replica = |shard: &&ShardStatus| shard.replicas.contains(&node.id) || shard.leaving.contains(&node.id);
-    let lacks_majority = |shard: &ShardStatus| redundancy::spare_nodes(status, shard).is_none();
+    let lacks_majority = |shard: &ShardStatus| shard.spare_nodes.is_none();
     let remedy = if status.shards.iter().filter(has_replica).any(lacks_majority) {
         "no healthy majority remains to replace it from: keep its data, and see \"If no majority remains\" in the \
          guide to snapshots"
@@ -178,6 +178,7 @@ mod tests {
             shard,
             leader: Some(replicas[0]),
             replicas: replicas.to_vec(),
+            spare_nodes: Some(1),
             ..ShardStatus::default()
         };
         ClusterStatus {
@@ -231,9 +232,8 @@ mod tests {
         let mut status = status();
         status.nodes[1].reachable = false;
         assert!(troubles(&status)[0].contains("all shards can write"));
-        status.nodes[2].reachable = false;
-        status.nodes[2].reverted = true;
-        assert!(troubles(&status)[1].contains("some shards have no healthy majority"));
+        status.shards[1].spare_nodes = None;
+        assert!(troubles(&status)[0].contains("some shards have no healthy majority"));
     }
 
     #[test]
@@ -266,11 +266,9 @@ mod tests {
         let mut status = status();
         status.nodes[1].reachable = false;
         status.nodes[1].reverted = true;
-        for replicas in [vec![2], vec![1, 2]] {
-            status.shards[1].replicas = replicas;
-            let text = troubles(&status).concat();
-            assert!(text.contains("If no majority remains") && !text.contains("rebuild"), "{text}");
-        }
+        status.shards[1].spare_nodes = None;
+        let text = troubles(&status).concat();
+        assert!(text.contains("If no majority remains") && !text.contains("rebuild"), "{text}");
     }
 
     #[test]
@@ -287,6 +285,7 @@ mod tests {
     fn complaints_of_a_node_are_shown_only_while_it_is_reachable() {
         let mut status = status();
         status.nodes[2].complaints = vec!["its disk is full".to_owned()];
+        status.nodes[2].complaint_codes = vec![String::new()];
         assert_eq!(troubles(&status), ["k-2: its disk is full"]);
         status.nodes[2].reachable = false;
         assert!(troubles(&status)[0].starts_with("k-2 has not answered"));

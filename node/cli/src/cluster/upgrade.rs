@@ -1,6 +1,5 @@
 //! `kvarter cluster upgrade`: holds the cluster's version during an upgrade, and finishes the upgrade.
 
-use anyhow::bail;
 use kvarter_api::Client;
 use kvarter_api::v1::FinishUpgradeResponse;
 use kvarter_kit::output::Output;
@@ -15,7 +14,7 @@ pub(crate) enum UpgradeCommand {
 Examples:
   kvarter cluster upgrade hold           then upgrade the nodes, one after the other
 
-Run it before you upgrade the first node; it also works with nodes of release 0.1.0. The hold survives restarts and rollbacks. \
+Run it before you upgrade the first node. The hold survives restarts and rollbacks. \
 Features that need a higher version are refused until `kvarter cluster upgrade finish`.")]
     Hold,
     /// End the hold, so that the cluster's version can rise; programs that lack the new version are then refused
@@ -33,20 +32,12 @@ impl Call for UpgradeCommand {
         match self {
             Self::Hold => {
                 client.hold_upgrade().await?;
-                let at = match client.cluster_status().await?.cluster_version {
-                    // Nodes before version 10 do not report it.
-                    0 => String::new(),
-                    version => format!(" at {version}"),
-                };
-                let text = format!("the cluster's version is held{at} until `kvarter cluster upgrade finish`");
+                let version = client.cluster_status().await?.cluster_version;
+                let text = format!("the cluster's version is held at {version} until `kvarter cluster upgrade finish`");
                 Ok(output.print(&json!({ "upgrade_held": true }), text)?)
             }
             Self::Finish => {
-                let FinishUpgradeResponse { cluster_version, cluster_version_max } = match client.finish_upgrade().await
-                {
-                    Err(error) if error.is_unknown_call() => bail!("a node still runs release 0.1.0: upgrade it first"),
-                    answer => answer?,
-                };
+                let FinishUpgradeResponse { cluster_version, cluster_version_max } = client.finish_upgrade().await?;
                 let text = if cluster_version < cluster_version_max {
                     format!(
                         "the hold has ended: the cluster's version rises from {cluster_version} to \

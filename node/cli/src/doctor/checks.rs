@@ -12,10 +12,10 @@ use kvarter_records::parts::Condition;
 use super::Level::{Critical, Healthy, Warning};
 use super::facts::Facts;
 use super::{Finding, bindings, certificates, profiles, rights, texts};
+use crate::cluster::can_stop::REPLICAS_MIN;
 use crate::cluster::complaint::{Complaint, Topic, complaints_of};
 use crate::cluster::nodes::name_of;
 use crate::cluster::parts::PartRecord;
-use crate::cluster::redundancy::{self, REPLICAS_MIN};
 use crate::cluster::{concentration, links, parts, troubles_about};
 use crate::role::OPEN_TO_CERTIFICATES;
 
@@ -59,7 +59,7 @@ const CHECKS: [(&str, Check, &str); 20] = [
     ("credentials", certificates::credentials, "none of the clients' ends within 14 days"),
     ("hand-back", hand_back, "all devices of automatic services can be handed back"),
     ("history", history, "no node deletes it early"),
-    ("upgrade", upgrade, "none is reported as held or incomplete; nodes of 0.1.0 cannot report a hold"),
+    ("upgrade", upgrade, "none is held or incomplete"),
 ];
 
 pub(super) fn all(facts: &Facts) -> Vec<(&'static str, Finding)> {
@@ -142,11 +142,7 @@ fn replicas(facts: &Facts) -> Checked<'_> {
     if count >= REPLICAS_MIN || lack.as_ref().is_some_and(|lack| lack.level == Critical) {
         return Ok(Vec::from_iter(lack));
     }
-    let remedy = if facts.status.upgrade_held() {
-        "use at least three nodes, all with `replication_factor = 3` in their settings, and finish the upgrade"
-    } else {
-        "use at least three nodes, and restart each with `replication_factor = 3` in its settings"
-    };
+    let remedy = "use at least three nodes, and restart each with `replication_factor = 3` in its settings";
     Ok(vec![Warning.of(format!("a shard has only {count}, so it stops when a node fails\n  {remedy}"))])
 }
 
@@ -154,22 +150,20 @@ fn replicas(facts: &Facts) -> Checked<'_> {
 fn lack_of_replicas(facts: &Facts) -> Option<Finding> {
     let status = &facts.status;
     let hint = "see `nodes` and `links`";
-    match status.shards.iter().map(|shard| redundancy::spare_nodes(status, shard)).min()? {
+    match status.shards.iter().map(|shard| shard.spare_nodes).min()? {
         None => Some(Critical.of(format!("a shard has no majority that is up to date and connected\n  {hint}"))),
         Some(0) => {
-            let needed: BTreeSet<u64> =
-                status.shards.iter().flat_map(|shard| redundancy::needed_nodes(status, shard)).collect();
+            let needed: BTreeSet<u64> = status.shards.iter().flat_map(|shard| shard.needed_nodes.clone()).collect();
             let names: Vec<String> = needed.into_iter().map(|id| name_of(status, id)).collect();
             let which = if names.is_empty() { "one more node".to_owned() } else { names.join(" or ") };
             Some(Warning.of(format!("a shard may stop if {which} fails\n  {hint}")))
         }
-        Some(_) => redundancy::unverified(status).map(|text| Warning.of(text)),
+        Some(_) => None,
     }
 }
 
 fn links_between_nodes(facts: &Facts) -> Checked<'_> {
-    let troubles = links::troubles(&facts.status).into_iter().chain(redundancy::unverified(&facts.status));
-    Ok(troubles.map(|trouble| Warning.of(trouble)).collect())
+    Ok(links::troubles(&facts.status).into_iter().map(|trouble| Warning.of(trouble)).collect())
 }
 
 fn placement(facts: &Facts) -> Checked<'_> {

@@ -72,7 +72,6 @@ fn healthy() -> Facts {
             spare_nodes: Some(1),
             ..ShardStatus::default()
         }],
-        round_trip_max: Some(prost_types::Duration::default()),
         latest_backup: Some(to_message(NOW)),
         latest_rehearsal: Some(to_message(in_days(-100))),
         ..ClusterStatus::default()
@@ -139,7 +138,6 @@ fn a_failed_read_is_reported_as_could_not_be_checked() {
 fn only_replicas_that_are_known_to_be_up_to_date_and_connected_count() {
     assert_eq!(faults(|facts| facts.status.shards[0].spare_nodes = Some(0)), ["warning replicas"]);
     assert_eq!(faults(|facts| facts.status.shards[0].spare_nodes = None), ["critical replicas"]);
-    assert_eq!(faults(|facts| facts.status.nodes[0].unverified = true), ["warning links", "warning replicas"]);
 }
 
 #[test]
@@ -191,9 +189,14 @@ fn what_could_not_be_checked_is_never_healthy() {
     assert_eq!(with_warning.level().exit_code(), 3);
 }
 
+fn complain(facts: &mut Facts, complaint: &str) {
+    facts.status.nodes[0].complaints = vec![complaint.to_owned()];
+    facts.status.nodes[0].complaint_codes = vec![kvarter_records::sentences::complaint_code(complaint)];
+}
+
 #[test]
 fn each_problem_in_the_status_is_reported_once() {
-    let complaining = |complaint: &str| faults(|facts| facts.status.nodes[0].complaints = vec![complaint.to_owned()]);
+    let complaining = |complaint: &str| faults(|facts| complain(facts, complaint));
     assert_eq!(complaining(text::DISK_FILLING), ["warning nodes"]);
     assert_eq!(complaining(text::DISK_FULL), ["critical nodes"]);
     assert_eq!(complaining(text::MEMORY_SHORT), ["critical nodes"]);
@@ -227,7 +230,7 @@ fn a_complaint_is_classified_by_its_code_and_not_by_its_words() {
 fn a_backup_must_be_recent_complete_and_rehearsed() {
     let old = |facts: &mut Facts| {
         facts.status.latest_backup = Some(to_message(in_days(-2)));
-        facts.status.nodes[0].complaints = vec![text::BACKUP_OLD.to_owned()];
+        complain(facts, text::BACKUP_OLD);
     };
     assert_eq!(faults(old), ["critical backup"]);
     assert_eq!(faults(|facts| facts.status.latest_backup = Some(to_message(in_days(57)))), ["critical backup"]);

@@ -51,7 +51,7 @@ pub(crate) fn lines(erasure: &Erasure, zone: &TimeZone) -> Vec<String> {
 pub(crate) fn not_searched(erasure: &Erasure, zone: &TimeZone) -> Vec<String> {
     let end = erasure.history_clean_time.map(|clean| time::show_message(clean, zone));
     let end = end.map(|end| format!("; the nodes keep today's history until {end}")).unwrap_or_default();
-    let mut places = vec![
+    vec![
         format!(
             "history, archives and backups. History has no personal attributes, but it has earlier notes and other texts, \
              and the addresses of receivers that release 0.2.0 or earlier has stored{end}"
@@ -59,15 +59,7 @@ pub(crate) fn not_searched(erasure: &Erasure, zone: &TimeZone) -> Vec<String> {
         "supports of ideas and ballots, which are stored without a name or an address, and what photos show".to_owned(),
         audit_log(erasure, zone),
         "commands, the titles of imports, the state of services, and the settings and logs of programs".to_owned(),
-    ];
-    if !erasure.searched_all_texts {
-        places.push(
-            "receivers, notes, titles and reported values, since a node of release 0.2.0 or earlier has answered: repeat \
-             this after the upgrade"
-                .to_owned(),
-        );
-    }
-    places
+    ]
 }
 
 /// What the audit log can have about a person, and until when.
@@ -132,13 +124,5 @@ mod tests {
         let audit_clean_time = Some(prost_types::Timestamp { seconds: 1_800_000_000, nanos: 0 });
         let said = not_searched(&Erasure { audit_clean_time, ..Erasure::default() }, &TimeZone::UTC).concat();
         assert!(said.contains("any mail address in such a label") && said.contains("until 2027-01-15"), "{said}");
-    }
-
-    #[test]
-    fn the_narrower_search_of_a_released_node_is_reported() {
-        for searched_all_texts in [true, false] {
-            let places = not_searched(&Erasure { searched_all_texts, ..Erasure::default() }, &TimeZone::UTC);
-            assert_eq!(places.concat().contains("after the upgrade"), !searched_all_texts);
-        }
     }
 }

@@ -21,7 +21,7 @@ pub(crate) fn who(subject: &str, name: &str) -> String {
     if name.is_empty() { subject.to_owned() } else { format!("{name} ({subject})") }
 }
 
-/// Checks `hold_max` here, since an older cluster would ignore it and grant another role without a limit.
+/// Fails if the role cannot have this `hold_max`.
 pub(super) fn with_hold_max(binding: RoleBinding, hold_max: Option<Duration>) -> anyhow::Result<RoleBinding> {
     let Some(hold_max) = hold_max else { return Ok(binding) };
     Binding { role: binding.role.clone(), ..Binding::default() }.with_hold_max(hold_max)?;

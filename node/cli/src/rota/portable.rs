@@ -94,10 +94,6 @@ pub(crate) async fn apply(
     Ok((changed, refused))
 }
 
-/// Nodes of earlier releases have none.
 async fn stored(client: &Client) -> Result<Vec<Rota>, ApiError> {
-    match client.rotas(1).await {
-        Err(ApiError::Rejected { code: tonic::Code::Unimplemented, .. }) => Ok(Vec::new()),
-        listed => Ok(listed?.rotas.into_iter().filter_map(|stored| stored.rota).collect()),
-    }
+    Ok(client.rotas(1).await?.rotas.into_iter().filter_map(|stored| stored.rota).collect())
 }

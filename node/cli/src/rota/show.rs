@@ -104,10 +104,9 @@ fn warning(name: &str, receivers: &[AlarmReceiver]) -> Option<String> {
     }
 }
 
-/// Each swap with its state. A node of an earlier release sends no states.
+/// Each swap with its state.
 fn swaps<'a>(rota: &'a Rota, stored: &'a StoredRota) -> impl Iterator<Item = (&'a RotaSwap, RotaSwapState)> {
-    let states = stored.swap_states.iter().copied().chain(std::iter::repeat(RotaSwapState::default()));
-    rota.swaps.iter().zip(states)
+    rota.swaps.iter().zip(stored.swap_states.iter().copied())
 }
 
 fn swap_line(RotaSwap { receiver, days, hours }: &RotaSwap, state: RotaSwapState) -> String {

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_api::Client;
 use kvarter_api::v1::{PreviewScheduleRequest, Schedule};
-use kvarter_api::{ApiError, Client};
 use kvarter_kit::output::Output;
 use kvarter_records::conversion::schedule::{from_public, to_public};
 use serde_json::{Value as Json, json};
@@ -25,13 +25,9 @@ pub(crate) fn from_json(name: &str, json: &Json) -> anyhow::Result<Schedule> {
     Ok(to_public(name.to_owned(), is_paused, serde_json::from_value(json)?))
 }
 
-/// By name. Nodes of an earlier release have none.
+/// By name.
 pub(crate) async fn export(client: &Client) -> anyhow::Result<BTreeMap<String, Json>> {
-    let stored = match client.schedules(None).await {
-        Err(ApiError::Rejected { code: tonic::Code::Unimplemented, .. }) => Vec::new(),
-        stored => stored?,
-    };
-    let schedules = stored.into_iter().filter_map(|stored| stored.schedule);
+    let schedules = client.schedules(None).await?.into_iter().filter_map(|stored| stored.schedule);
     Ok(schedules.map(|schedule| (schedule.name.clone(), to_json(&schedule))).collect())
 }
 

@@ -23,14 +23,7 @@ pub(super) async fn get(service: &str, client: &Client, output: Output) -> anyho
     }
     let name = DeviceName::from_typed(service)?;
     let kind = twin::kind_of(&name, client).await?;
-    let settings = if kind.class() == KindClass::Service {
-        match client.service_settings(&name).await {
-            Err(error) if error.is_unknown_call() => Vec::new(),
-            settings => settings?,
-        }
-    } else {
-        Vec::new()
-    };
+    let settings = if kind.class() == KindClass::Service { client.service_settings(&name).await? } else { Vec::new() };
     if output.is_json() {
         let answer = client.twin(&name, Duration::ZERO).await?;
         let mut shown = show::answer_json(answer, &kind);

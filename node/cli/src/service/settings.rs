@@ -40,15 +40,13 @@ pub(super) async fn set(service: &str, settings: &Typed, client: &Client, output
         // There is no such service. `set_in_districts` fails with an error that explains why.
         return set_in_districts(service, settings, client, output).await;
     };
-    let obstacle = if !client.town_settings().await?.supported {
-        "the cluster's upgrade must be finished first"
-    } else if !Permissions::read(client).await?.allows_for_kind(Permission::Configure, &kind.name) {
-        "that needs a role for all districts"
-    } else {
+    if Permissions::read(client).await?.allows_for_kind(Permission::Configure, &kind.name) {
         return set_everywhere(&kind, settings, client, output).await;
-    };
+    }
     set_in_districts(service, settings, client, output).await?;
-    Ok(output.note(format!("note: the town's values are unchanged, so new districts do not get these: {obstacle}"))?)
+    Ok(output.note(
+        "note: the town's values are unchanged, so new districts do not get these: that needs a role for all districts",
+    )?)
 }
 
 /// Gives each service that `service` names values of its own.

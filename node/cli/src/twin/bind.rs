@@ -117,9 +117,6 @@ impl Bind {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         ensure!(self.address.is_none() || self.devices.len() == 1, "--address needs exactly one device");
         let connector = NamedConnector::find(self.connector.as_ref(), client).await?;
-        if connector.is_none() {
-            connector::check_version(client).await?;
-        }
         let (names, left) = Box::pin(self.names(connector.as_ref(), client)).await?;
         let address = self.address.unwrap_or_default();
         let with_address = |device| DeviceAddress {

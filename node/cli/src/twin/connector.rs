@@ -2,12 +2,10 @@
 
 use std::time::Duration;
 
-use anyhow::ensure;
 use kvarter_api::v1::{ConnectorBinding, Twin, TwinFilter};
-use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
+use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_conventions::short;
 use kvarter_kit::or_empty;
-use kvarter_model::version::BINDINGS_VERSION;
 use kvarter_records::{Kind as _, kinds};
 
 /// Twins that are held in memory at once.
@@ -20,10 +18,9 @@ pub(super) struct NamedConnector {
 }
 
 impl NamedConnector {
-    /// `typed` is the name of a connector, or of one of its twins. Fails if the cluster has no bindings yet.
+    /// `typed` is the name of a connector, or of one of its twins.
     pub(super) async fn find(typed: Option<&DeviceName>, client: &Client) -> anyhow::Result<Option<Self>> {
         let Some(typed) = typed else { return Ok(None) };
-        check_version(client).await?;
         let mut twins = or_empty(client.twins_named(std::slice::from_ref(typed), Duration::ZERO).await)?;
         twins.retain(is_connector);
         if twins.is_empty() {
@@ -35,7 +32,7 @@ impl NamedConnector {
         Ok(Some(Self { name: bound.unwrap_or_else(|| typed.clone()), is_known: !twins.is_empty() }))
     }
 
-    /// Like [`Self::find`], but also fails if the caller may not bind devices to it. Call it before they are registered.
+    /// Like [`Self::find`], but fails if the caller may not bind devices to it. Call it before they are registered.
     pub(super) async fn find_permitted(typed: Option<&DeviceName>, client: &Client) -> anyhow::Result<Option<Self>> {
         let connector = Self::find(typed, client).await?;
         if let Some(connector) = &connector {
@@ -58,21 +55,6 @@ impl NamedConnector {
             )
         })
     }
-}
-
-/// Whether the cluster's version has bindings to connectors, and the search for sensors.
-pub(super) async fn has_bindings(client: &Client) -> Result<bool, ApiError> {
-    Ok(client.cluster_status().await?.cluster_version >= BINDINGS_VERSION)
-}
-
-/// A node of an earlier release would ignore a filter by connector, and select every device.
-pub(super) async fn check_version(client: &Client) -> anyhow::Result<()> {
-    ensure!(
-        has_bindings(client).await?,
-        "bindings to connectors need cluster version {BINDINGS_VERSION}, so nothing was changed: upgrade all nodes, and \
-         run `kvarter cluster upgrade finish` if the upgrade is held"
-    );
-    Ok(())
 }
 
 pub(super) fn is_connector(twin: &Twin) -> bool {

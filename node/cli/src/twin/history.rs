@@ -142,7 +142,7 @@ impl HistoryArguments {
     }
 }
 
-/// For an answer without the attribute: the name is mistyped, the node is older, or an older one retired the device.
+/// For an answer without the attribute: the name is mistyped, or a release before 0.3.0 retired the device.
 async fn attribute_of_twin(
     client: &Client,
     device: &DeviceName,

@@ -155,7 +155,7 @@ async fn undo_advice(client: &Client, id: &str, registered: usize) -> String {
         return "`kvarter import list` shows whether this import can be undone".to_owned();
     };
     match listed.imports.iter().map(|import| import.device_count as usize).sum::<usize>() {
-        0 => "this import cannot be undone: that needs cluster version 11".to_owned(),
+        0 => "this import cannot be undone, since the cluster has recorded none of its devices".to_owned(),
         recorded if recorded < registered => {
             format!("`kvarter import undo {id}` can take back only {recorded} of these devices")
         }

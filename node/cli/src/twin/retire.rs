@@ -186,7 +186,7 @@ fn warn_of_hand_back(twins: &[Twin]) -> io::Result<()> {
     )
 }
 
-/// Names the dependents on standard error. Retiring also works with older nodes, and while another shard is down.
+/// Names the dependents on standard error. Retiring also works while another shard is down.
 async fn warn(names: Vec<String>, client: &Client) -> io::Result<()> {
     let lines = match client.dependents(names).await {
         Ok(dependents) => effects::lines(&dependents, client).await,

@@ -67,10 +67,7 @@ impl Exchange {
             output
                 .note("warning: the counts are not used, since the OCPP connector continues this counter by itself")?;
         }
-        // Before cluster version 12, whose devices have ids, a correction cannot be told from a further exchange.
-        if let (Some(before), Some(after)) = (&before.sensor, &twin.sensor)
-            && !twin.device_id.is_empty()
-        {
+        if let (Some(before), Some(after)) = (&before.sensor, &twin.sensor) {
             match outdated_imports(client, &self.device, before, after).await {
                 Ok(imports) if imports.is_empty() => {}
                 Ok(imports) => output.note(advice_to_repeat(&imports))?,

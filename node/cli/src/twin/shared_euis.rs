@@ -9,7 +9,7 @@ use kvarter_conventions::{DEV_EUI_LABEL, short};
 use kvarter_edge::eui_owners::EuiOwners;
 use kvarter_kit::or_empty;
 
-use super::connector::{TWINS_PER_READ, has_bindings};
+use super::connector::TWINS_PER_READ;
 
 /// A device, and the label `dev_eui` that it gets, if any. In a dry run, its twin is missing or lacks that label.
 type AddedDevice = (DeviceName, Option<String>);
@@ -29,8 +29,7 @@ async fn check(devices: &[AddedDevice], client: &Client) -> Result<Vec<String>, 
         add_owners(&mut owners, devices, twins);
     }
     let euis = owners.euis();
-    // An older cluster cannot search for sensors.
-    if euis.is_empty() || !has_bindings(client).await? {
+    if euis.is_empty() {
         return Ok(Vec::new());
     }
     let sensors = client.find_sensors(&euis).await?;

@@ -66,10 +66,7 @@ pub(crate) async fn missed_by<T>(
 async fn moved_away(client: &Client, district: &str, selection: &TwinSelection) -> Result<Vec<Twin>, ApiError> {
     let filter = TwinFilter { former_district: district.to_owned(), ..selection.filter.clone() };
     let anywhere = TwinSelection { district: None, filter, ..selection.clone() };
-    let mut twins = client.twins(anywhere).collect().await?;
-    // Older nodes ignore the `former_district` filter, so drop the twins that have never moved.
-    twins.retain(|twin| !twin.former_names.is_empty());
-    Ok(twins)
+    client.twins(anywhere).collect().await
 }
 
 /// Returns whether the device is a copy of a real device that was made for a drill (a rehearsal). A copy may have the

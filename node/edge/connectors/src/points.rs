@@ -63,7 +63,7 @@ pub(crate) async fn declare(directory: &Directory<'_>, current: impl Fn() -> Poi
 
 /// Declares `points`, and returns the devices for which that need not be repeated.
 async fn declare_once(directory: &Directory<'_>, points: &Points) -> Result<BTreeSet<DeviceName>, ApiError> {
-    if points.is_empty() || !directory.client.binding_revision().await?.has_bindings {
+    if points.is_empty() {
         return Ok(BTreeSet::new());
     }
     let mut names = Vec::new();

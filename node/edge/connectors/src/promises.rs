@@ -183,7 +183,7 @@ pub(crate) async fn declare(directory: &Directory<'_>) -> Infallible {
 }
 
 async fn declare_once(directory: &Directory<'_>, due: BTreeMap<DeviceName, Vec<String>>) -> Result<(), ApiError> {
-    if due.is_empty() || !directory.client.binding_revision().await?.has_bindings {
+    if due.is_empty() {
         return Ok(());
     }
     let mut devices = Vec::new();

@@ -1,7 +1,6 @@
 //! How a connector finds its devices without bindings: from their labels, their routes and their former names.
 //!
-//! A cluster that is held at version 11 has no bindings. In a later one, these rules apply only to unbound devices, so
-//! they also decide which devices a connector binds after the upgrade.
+//! These rules apply only to unbound devices, so they also decide which devices a connector binds.
 
 pub(crate) mod moves;
 mod routes;

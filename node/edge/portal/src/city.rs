@@ -158,16 +158,9 @@ impl City {
         self.calls.observe(self.calls.client.cluster_status()).await
     }
 
-    /// Tells the cluster whether deletions in the portal's store keep failing. It needs no budget. A node of release
-    /// 0.2.0 does not know this call, which is no failure: the portal repeats its report later.
+    /// Tells the cluster whether deletions in the portal's store keep failing. It needs no budget.
     pub(crate) async fn note_store(&self, report: NotePortalStoreRequest) -> Result<(), Problem> {
-        let noting = async {
-            match self.calls.client.note_portal_store(report).await {
-                Err(error) if error.is_unknown_call() => Ok(()),
-                outcome => outcome,
-            }
-        };
-        self.calls.observe(noting).await
+        self.calls.observe(self.calls.client.note_portal_store(report)).await
     }
 
     /// The portal's own rights. Never from the copy, and without a budget.

@@ -94,7 +94,6 @@ pub(crate) async fn ask(portal: &Portal) -> Result<ClusterStatus, Problem> {
         portal.town.unconfirmed_time.note(Calendar::of(&status));
         return Ok(status);
     }
-    // Nodes of earlier releases answer a client of another town.
     leave_store(portal, &format!("the cluster is now of the town {}", status.town_id()));
     Err(Problem::Unavailable)
 }

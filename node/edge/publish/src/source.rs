@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::convert::Infallible;
 use std::time::Duration;
 
-use anyhow::ensure;
 use kvarter_api::v1::{Fact, Position, Twin, TwinFilter, fact};
 use kvarter_api::{ApiError, Client, DeviceName, TwinPages, TwinSelection};
 use kvarter_kit::{log, or_empty, through_outages};
@@ -184,10 +183,6 @@ impl<'a> ReadingSource<'a> {
     async fn pass_message(&mut self) -> anyhow::Result<()> {
         let message = Box::pin(self.feed.next()).await?;
         check_cluster(self.client, &self.cluster)?;
-        ensure!(
-            message.facts.iter().all(|fact| !fact.kind.is_empty()),
-            "a node runs an earlier release, whose feed does not name kinds: upgrade all nodes"
-        );
         let mut kinds = self.kinds.current().await;
         if self.note_attributes(&message.facts, &kinds) {
             self.kinds.refresh().await?;

@@ -54,8 +54,6 @@ pub use replay::ReplayLists;
 pub use summary::Summary;
 use survey::Survey;
 
-const PARTIAL_CHECK: &str = "until the cluster is upgraded, the check may miss rows that the cluster does not accept; they are refused when registered";
-
 #[derive(Debug, Default, clap::Args)]
 pub struct ListOptions {
     /// CSV, a workbook (.xlsx, .xls, .ods) or GeoJSON
@@ -126,9 +124,6 @@ impl<'c> ListImport<'c> {
         summary
             .warnings
             .extend(districts.iter().filter_map(|it| drill_district_warning(last_part(it))).map(Into::into));
-        if cluster.is_check_partial() {
-            summary.warnings.push(PARTIAL_CHECK.to_owned().into());
-        }
         if let Some(references) = &survey.references {
             summary.warnings.extend(references.warnings(twins, list.row_word).await?);
         }

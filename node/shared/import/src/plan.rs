@@ -132,10 +132,10 @@ pub(crate) fn shares_limit(twin: &Device) -> bool {
     twin.kind != ChargingSession::NAME
 }
 
-/// Fails if a district may not have `count` devices or records. Nodes of earlier releases give 0 for `twins_max`.
+/// Fails if a district may not have `count` devices or records.
 pub(crate) fn check_capacity(district: &str, count: usize, what: &str, twins_max: usize) -> anyhow::Result<()> {
     ensure!(
-        count <= twins_max || twins_max == 0,
+        count <= twins_max,
         "the district `{district}` would have {count} {what}, and may have {twins_max}: use several districts, or raise \
          `city.district_devices_max`; nothing was changed"
     );

@@ -138,14 +138,6 @@ impl ReadingsOptions {
         let now = time::city_now(client).await?;
         let devices = Devices::list(client, self.district.clone()).await?;
         let mut table = Table::read(&sheet, self, &devices, &now)?;
-        // Devices have no ids before cluster version 12, and nodes of 0.2.0 would store these values as good ones.
-        let mut without_ids = table.series.iter().filter(|series| series.device_id.is_empty());
-        anyhow::ensure!(
-            without_ids
-                .all(|series| series.readings.iter().all(|reading| !reading.is_uncertain && !reading.is_estimated)),
-            "{sheet}: nothing is imported, since uncertain and estimated values need cluster version 12: finish the upgrade, or \
-             remove these values from the file"
-        );
         counters::join_history(client, &mut table, self.start_reading).await?;
         let continued = exchanges::continue_counts(client, &mut table, &devices, self.counts).await?;
         table.counters.extend(continued);

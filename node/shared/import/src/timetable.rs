@@ -40,10 +40,8 @@ pub async fn import(
     name: &DistrictName,
     dry_run: bool,
 ) -> anyhow::Result<(Json, String)> {
-    // Timetables that are over by this time are replaced. Nodes of earlier releases confirm none.
-    let status = client.cluster_status().await?;
-    let calendar = Calendar::of(&status);
-    let present = if status.calendar.is_some() { calendar.confirmed } else { calendar.now };
+    // Timetables that are over by this time are replaced.
+    let present = Calendar::read(client).await?.confirmed;
     let (twins, district, plan) = prepare(client, file, selection, name, present).await?;
     if !dry_run {
         cluster::apply(client, &plan, &district).await?;

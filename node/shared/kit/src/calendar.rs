@@ -20,7 +20,6 @@ impl Calendar {
         Ok(Self::of(&client.cluster_status().await?))
     }
 
-    /// Nodes of earlier releases confirm no time.
     pub fn of(status: &ClusterStatus) -> Self {
         let calendar = status.calendar.unwrap_or_default();
         Self {

@@ -1,6 +1,5 @@
 //! Reads the history of one attribute of one device, however long, with as many calls as it needs.
 
-use anyhow::ensure;
 use jiff::Timestamp;
 use kvarter_api::v1::{GetTwinHistoryRequest, TwinHistory};
 use kvarter_api::{Client, DeviceName};
@@ -50,7 +49,6 @@ impl<'a> HistoryPages<'a> {
         let borders = &self.borders[..self.borders.len().min(PERIODS_MAX + 1)];
         self.request.border_times = borders.iter().copied().map(time::to_message).collect();
         let page = self.client.twin_history(self.request.clone()).await?;
-        ensure!(page.retention_days > 0, "a node runs an older version, which cannot do this: upgrade all nodes first");
         self.request.begin_time = page.next_time;
         self.borders = &self.borders[borders.len().saturating_sub(1)..];
         Ok(Some(page))

@@ -7,11 +7,7 @@ use crate::log;
 
 /// Whether the caller's roles hide some twins.
 pub async fn has_scope(client: &Client) -> Result<bool, ApiError> {
-    match client.caller().await {
-        // Releases without roles.
-        Err(ApiError::Rejected { code: tonic::Code::Unimplemented, .. }) => Ok(false),
-        caller => Ok(!holds_everywhere(&caller?, "read")),
-    }
+    Ok(!holds_everywhere(&client.caller().await?, "read"))
 }
 
 /// Whether the caller has the permission of this name for the whole city.
@@ -22,7 +18,7 @@ pub fn holds_everywhere(caller: &Caller, permission: &str) -> bool {
 
 /// Logs a warning if `client` is an admin. `program` is such as `a connector`, and `role` is the one that it needs.
 pub async fn warn_of_admin(client: &Client, program: &str, role: &str) {
-    // Nodes from before there were roles do not know this call. Other errors show in the program's own calls.
+    // An error also shows in the program's own calls.
     let Ok(caller) = client.caller().await else { return };
     if caller.bindings.iter().any(|binding| binding.role == "admin") {
         let subject = caller.subject;

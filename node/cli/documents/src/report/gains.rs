@@ -53,7 +53,6 @@ pub struct District {
     pub name: String,
     /// One for each day of the period that has begun.
     pub(super) days: Vec<PeriodGains>,
-    /// Empty if the node is of an older release.
     pub(super) baselines: Vec<GainBaseline>,
 }
 

@@ -12,13 +12,8 @@ use crate::trial::{self, Finding};
 
 /// With their blocks.
 pub(super) async fn read(client: &Client, period: &Period) -> anyhow::Result<Vec<Trial>> {
-    let listed = match client.trials(None).await {
-        // A node of an older release has no trials.
-        Err(error) if error.is_unknown_call() => Vec::new(),
-        listed => listed?,
-    };
     let mut trials = Vec::new();
-    for one in listed {
+    for one in client.trials(None).await? {
         if reaches(&one, period) {
             trials.push(client.trial(&one.name).await?);
         }

@@ -133,7 +133,7 @@ async fn replace_names_by_ids(devices: &mut [NameOrId], client: &Client) -> anyh
         let Some(name) = name_of(device) else { continue };
         let twin = twins.get(&name).ok_or_else(|| anyhow::Error::msg(NotRegistered(name.clone())))?;
         let id = twin.device_id.parse::<DeviceId>().ok();
-        *device = NameOrId::Id(id.context("devices have no ids before cluster version 12: use a label")?);
+        *device = NameOrId::Id(id.with_context(|| format!("`{}` is no device", name.short()))?);
     }
     Ok(())
 }

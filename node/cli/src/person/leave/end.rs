@@ -1,5 +1,4 @@
-//! Ends a colleague's credentials, roles and links. Every step is safe to repeat, and uses only calls that nodes of
-//! earlier releases serve too.
+//! Ends a colleague's credentials, roles and links. Every step is safe to repeat.
 
 use std::collections::BTreeSet;
 
@@ -88,8 +87,8 @@ pub(super) async fn end_access(
     Ok(())
 }
 
-/// The cluster has ended most of these sessions with their maker. This ends the rest: those whose maker only the audit
-/// log knows, and those that a node of an earlier release has left.
+/// The cluster has ended most of these sessions with their maker. This ends the rest, whose maker only the audit log
+/// knows.
 async fn end_linked_sessions(
     colleague: &Colleague,
     holdings: &Holdings,

@@ -65,8 +65,7 @@ impl BindingWatch {
         Self { connector, listed: None, has_missed_shard: false }
     }
 
-    /// Lists the connector's devices. Returns `None` if nothing has changed since the last call, or the cluster has no
-    /// bindings yet.
+    /// Lists the connector's devices. Returns `None` if nothing has changed since the last call.
     pub(crate) async fn check(&mut self, client: &Client) -> Result<Option<Vec<BoundTwin>>, ApiError> {
         let revision = client.binding_revision().await?;
         let cluster = client.cluster_id();
@@ -75,7 +74,7 @@ impl BindingWatch {
                 && revision.shards.iter().all(|(shard, number)| shards.get(shard) == Some(number))
         };
         self.has_missed_shard = self.listed.as_ref().is_some_and(|(_, shards)| revision.shards.len() < shards.len());
-        if !revision.has_bindings || self.listed.as_ref().is_some_and(is_known) {
+        if self.listed.as_ref().is_some_and(is_known) {
             return Ok(None);
         }
         let filter = TwinFilter { connector: self.connector.to_string(), ..TwinFilter::default() };

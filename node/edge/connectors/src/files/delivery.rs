@@ -43,7 +43,6 @@ impl<'a> Courier<'a> {
     ) -> anyhow::Result<Result<FileDeliveryReport, String>> {
         let client = self.directory.client;
         let devices = Box::pin(self.devices()).await?;
-        ensure!(devices.have_ids(), "files need cluster version 12: finish the upgrade");
         let now = time::city_now(client).await?;
         let path = copy.path().display().to_string();
         let read_copy = {

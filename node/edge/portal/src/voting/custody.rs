@@ -94,7 +94,7 @@ async fn check(portal: &Portal, round: &Round, last: Option<KeyState>) -> Result
         KeyState::Missing => log(format_args!("warning: {}", portal.vault.lack(&round, VOTE_KEY))),
     }
     if !round.twin.is(KEY_STATE, state) {
-        // A cluster of an earlier release lacks the attribute. After a conflict, the next check writes it.
+        // After a conflict, the next check writes it.
         let _logged = portal.city.patch_unchanged(&round.twin, [set(KEY_STATE, state)]).await;
     }
     Ok(state)

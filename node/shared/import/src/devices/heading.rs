@@ -14,7 +14,7 @@ pub(super) enum Role {
     Observed,
     Quality,
     Desired,
-    /// Says what the row's empty cells of properties mean. Earlier releases ignore it as an unknown property.
+    /// Says what the row's empty cells of properties mean.
     IfEmpty,
     /// Something that Kvarter has assigned to the device, such as its permanent id. An import cannot change it.
     Assigned,

@@ -2,12 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
-use std::sync::atomic::{AtomicBool, Ordering};
 
 use futures::stream::{FuturesOrdered, StreamExt as _};
-use kvarter_api::v1::{
-    BatchRegisterDevicesRequest, CheckRegistrationsResponse, Device, KindClass, RegistrationOutcome, Twin, Value,
-};
+use kvarter_api::v1::{BatchRegisterDevicesRequest, Device, KindClass, RegistrationOutcome, Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{DeviceId, ID_LABEL, district_of, short};
 use kvarter_kit::META_SHARD;
@@ -56,8 +53,6 @@ pub(super) struct Cluster<'c> {
     /// The cluster records the registrations under this id and title, for an undo.
     pub(super) import_id: String,
     import_title: String,
-    /// Set when a node or the cluster's version is too old to check all that it would reject.
-    is_check_partial: AtomicBool,
 }
 
 impl<'c> Cluster<'c> {
@@ -80,13 +75,7 @@ impl<'c> Cluster<'c> {
             district_twins_max,
             import_id: format!("{:08x}", kvarter_kit::random() >> 32),
             import_title: file.file_name().and_then(|name| name.to_str()).unwrap_or_default().to_owned(),
-            is_check_partial: AtomicBool::new(false),
         })
-    }
-
-    /// Whether the cluster may reject rows that the checks so far have accepted.
-    pub(super) fn is_check_partial(&self) -> bool {
-        self.is_check_partial.load(Ordering::Relaxed)
     }
 
     /// The registered ones among the twins with these full names.
@@ -164,13 +153,7 @@ impl<'c> Cluster<'c> {
         if devices.is_empty() {
             return Ok(());
         }
-        let checked = match self.client.check_registrations(devices).await {
-            Err(error) if error.is_unknown_call() => {
-                CheckRegistrationsResponse { rejections: Vec::new(), is_partial: true }
-            }
-            checked => checked?,
-        };
-        self.is_check_partial.fetch_or(checked.is_partial, Ordering::Relaxed);
+        let checked = self.client.check_registrations(devices).await?;
         let mut errors: BTreeMap<_, _> = checked.rejections.into_iter().map(|it| (it.name, it.error)).collect();
         for outcome in outcomes {
             if let Ok((entry, _)) = &outcome.result

@@ -41,7 +41,6 @@ pub struct Devices {
 pub(super) struct Registered {
     /// The device's present name, or its last one if it is retired.
     pub(super) name: DeviceName,
-    /// Empty before cluster version 12.
     pub(super) device_id: String,
     /// Index in [`Devices::kinds`].
     pub(super) kind: usize,
@@ -59,10 +58,7 @@ impl Devices {
         let mut devices = Self::new(client.kinds().await?, district.as_ref().map(DistrictName::district));
         devices.add_listed(client, false).await?;
         ensure!(!devices.all.is_empty(), "no device is registered: register them first, with `kvarter twin import`");
-        // Releases without ids cannot list retired devices, and would answer with the registered ones.
-        if devices.have_ids() {
-            devices.add_listed(client, true).await?;
-        }
+        devices.add_listed(client, true).await?;
         Ok(devices)
     }
 
@@ -153,11 +149,6 @@ impl Devices {
 
     fn changed(&self, series: &Series) -> Option<&Twin> {
         self.changed.get(&(series.device.clone(), series.device_id.clone()))
-    }
-
-    /// Whether the devices have ids, which they get with cluster version 12.
-    pub fn have_ids(&self) -> bool {
-        !self.by_device_id.is_empty()
     }
 
     pub(super) fn is_retired(&self, series: &Series) -> bool {

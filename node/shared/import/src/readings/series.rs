@@ -19,7 +19,6 @@ const CAPACITIES: [usize; 4] = [4, 25, 50, 100];
 pub struct Series {
     /// The device's present name, or its last one if it is retired.
     pub device: DeviceName,
-    /// Empty before cluster version 12.
     pub(super) device_id: String,
     /// Whether all rows give the device's present name. The cluster then checks who had that name, since the caller may
     /// not see all its bearers.

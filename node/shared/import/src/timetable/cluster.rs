@@ -9,7 +9,6 @@ use kvarter_api::v1::{
 };
 use kvarter_api::{ApiError, Client, DistrictName, TwinSelection};
 use kvarter_kit::or_empty;
-use kvarter_model::DISTRICT_DEVICES_DEFAULT;
 use kvarter_records::kinds::timetable::{self, Status};
 
 use super::plan::{District, Stored, TimetablePlan};
@@ -39,11 +38,7 @@ pub(super) async fn fit_to_kinds(client: &Client, twins: &mut Twins) -> anyhow::
 }
 
 pub(super) async fn read_district(client: &Client, name: &DistrictName) -> Result<District, ApiError> {
-    let twins_max = match client.cluster_status().await?.district_devices_max {
-        // The node is of an earlier release.
-        0 => DISTRICT_DEVICES_DEFAULT,
-        twins_max => twins_max,
-    };
+    let twins_max = client.cluster_status().await?.district_devices_max;
     let mut district = District { twins_max: twins_max as usize, ..District::default() };
     for class in [KindClass::Device, KindClass::Record] {
         let mut pages = client.twins(TwinSelection { district: Some(name.clone()), class, ..TwinSelection::default() });

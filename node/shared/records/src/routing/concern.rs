@@ -291,7 +291,7 @@ fn common_of(record: &Record<'_, kinds::Alarm>, is_single: bool) -> Subject {
         }
     }
     let kind = device.labels.get(KIND_LABEL).cloned();
-    // Before cluster version 12, the labels of an alarm were cut off at `LABELS_MAX`.
+    // The labels of an old alarm may have been cut off at `LABELS_MAX`.
     let has_all_labels = is_single && kind.is_some() && device.labels.len() != LABELS_MAX;
     Subject { kind, district: device.labels.get(DISTRICT_LABEL).cloned(), labels, has_all_labels }
 }
