@@ -31,7 +31,7 @@ use crate::naming::{Naming, is_steerable};
 use crate::observation::{Address, Observation, Refusal, quoted};
 use crate::promises::Delivering;
 use crate::senders::spelt_for_topics;
-use crate::version_11::moves;
+use crate::unbound::moves;
 
 /// Maximum number of devices of one connector.
 const CONNECTOR_DEVICES_MAX: usize = 200_000;

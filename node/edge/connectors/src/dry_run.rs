@@ -13,8 +13,8 @@ use kvarter_kit::{printable, value_to_json as to_json};
 use crate::connector::{Connector, kind_named};
 use crate::naming::Naming;
 use crate::observation::{FittedValue, Message, Observation, Refusal, listed};
+use crate::unbound::moves;
 use crate::values::out_of_range;
-use crate::version_11::moves;
 
 const RECORDING_BYTES_MAX: usize = 16 << 20;
 

@@ -51,8 +51,8 @@ mod sort;
 #[cfg(test)]
 mod test_harness;
 mod trace;
+mod unbound;
 mod values;
-mod version_11;
 
 use std::io::Write as _;
 use std::path::{Path, PathBuf};

@@ -12,7 +12,7 @@ use tokio::time::{Instant, timeout};
 
 use crate::listing::{list, missed_by};
 use crate::observation::{Refusal, is_same_name, shortened};
-use crate::version_11::moves;
+use crate::unbound::moves;
 
 /// A message from an unknown sender makes the connector list the twins again, but no sooner than this after the last
 /// listing.

@@ -11,7 +11,7 @@ use crate::mapping::TOPIC_DEVICE;
 use crate::naming::{Naming, is_steerable};
 use crate::observation::{Address, Observation, Refusal, is_same_name, shortened};
 use crate::senders::{label_of, spelt_for_topics};
-use crate::version_11::is_named_by_source;
+use crate::unbound::is_named_by_source;
 
 impl Naming {
     pub(crate) fn sender_of(&self, observation: &Observation) -> Sender {

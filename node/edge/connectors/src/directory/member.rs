@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use crate::last_readings::LastReadings;
 use crate::naming::Naming;
 use crate::observation::{Address, OFFLINE};
-use crate::version_11::is_named_by_source;
+use crate::unbound::is_named_by_source;
 
 /// A registered device that the connector is about to attach.
 pub(crate) struct Candidate {

@@ -15,7 +15,7 @@ use crate::bindings::watch::BoundTwin;
 use crate::last_readings::LastReadings;
 use crate::naming::{CONNECTOR_LABEL, Naming};
 use crate::observation::{Observation, Refusal};
-use crate::version_11::moves;
+use crate::unbound::moves;
 
 /// Maximum number of districts in which a connector registers devices until it is restarted. The limit exists because a
 /// district can never be removed.

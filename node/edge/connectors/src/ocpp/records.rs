@@ -21,7 +21,7 @@ use super::renewal::renewal;
 use super::session::{ChargingSession, Stage, Transaction, record_name};
 use crate::connector::CITY;
 use crate::health::Health;
-use crate::version_11::moves;
+use crate::unbound::moves;
 
 /// How long the list of tokens is cached. A token that was blocked or removed is still accepted for this long.
 const TOKENS_KEPT: Duration = Duration::from_secs(10);

@@ -23,7 +23,7 @@ use crate::connector::Kinds;
 use crate::directory::Directory;
 use crate::listing;
 use crate::observation::{Refusal, is_same_name, listed, quoted};
-use crate::version_11::moves;
+use crate::unbound::moves;
 
 /// The pause between two listings of the twins is this multiple of the last listing's duration, clamped to the two
 /// bounds below.
