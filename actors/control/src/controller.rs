@@ -216,7 +216,7 @@ impl<S: Service> Guarded<S> {
         released: BTreeSet<TwinId>,
         method: impl FnOnce(&mut S, &mut Scope<'_, S>),
     ) -> Decisions {
-        let view = View { twins: ctx.twins, inputs: &self.inputs, now: self.input_clock.at(ctx.now) };
+        let view = View { twins: ctx.twins, inputs: &self.inputs, now: self.input_clock.at(ctx.now), reach: S::REACH };
         let mut scope = Scope::new(ctx, &view, &self.items, released);
         method(&mut self.service, &mut scope);
         let Scope { mut decisions, stored, .. } = scope;

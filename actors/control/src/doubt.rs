@@ -128,7 +128,7 @@ impl<'a> ResultSources<'a> {
 
 /// Finds the doubted results of a run of the service `name`, of the kind `service`, and adds them to its `decisions`.
 pub(crate) fn mark(service: &str, name: &str, view: &View<'_>, mut results: RunResults, decisions: &mut Decisions) {
-    let View { twins, inputs, now } = *view;
+    let View { twins, inputs, now, .. } = *view;
     results.derived.sort_unstable();
     for derivation in Derivation::measured_by(service) {
         let sources = ResultSources::of(derivation, inputs);

@@ -17,9 +17,9 @@ use crate::kinds::alarm::text;
 use crate::twin::{View, follow_rename, resolve};
 use crate::weekly::{WeeklyProfile, local_us};
 use crate::{
-    Attribute, Change, Class, Context, Decisions, DesiredChange, Explained, Forecast, Identity, Kind, LocalDays, Mode,
-    NewRecord, Numeric, REASON, Reach, Reason, Service, StoredReason, Text, Time, Twin, TwinId, Type, Typical, Value,
-    ValueRef,
+    Attribute, Change, Class, Context, Decisions, DesiredChange, DeviceKey, Explained, Forecast, Identity, Kind,
+    LocalDays, Mode, NewRecord, Numeric, REASON, Reach, Reason, Service, StoredReason, Text, Time, Twin, TwinId, Type,
+    Typical, Value, ValueRef,
 };
 
 /// The values of a city's service end after this time unless it renews them, since other shards do not see whether it
@@ -113,7 +113,7 @@ impl<'a, S: Service> Scope<'a, S> {
         (self.view.twins.identity(id).kind == K::NAME).then(|| Twin::new(self.view, id))
     }
 
-    /// The present name of a twin that a record or the stored state names, in the same form. A name stays as it is if
+    /// The present name of a twin that a record names, in the same form. A name stays as it is if
     /// the service does not see its twin.
     pub fn present_name<'n>(&self, name: &'n str) -> &'n str
     where
@@ -122,22 +122,12 @@ impl<'a, S: Service> Scope<'a, S> {
         follow_rename(self.view.twins, name, self.ctx.service)
     }
 
-    /// Replaces a stored name by [`Self::present_name`].
-    pub fn update_name(&self, name: &mut String) {
-        let present = self.present_name(name);
-        if present != name {
-            *name = present.to_owned();
-        }
-    }
-
-    /// Like [`Self::present_name`], but returns [`Twin::stable_full_name`] or [`Twin::stable_name`].
-    pub fn stable_name<'n>(&self, name: &'n str) -> &'n str
-    where
-        'a: 'n,
-    {
+    /// The key of a device that a record or a reference names. It has a district if `name` has one. If the service does not
+    /// see the device, `name` counts as its stable name.
+    pub fn key_of(&self, name: &str) -> DeviceKey {
         let twins = self.view.twins;
-        let Some(id) = twins.find(&resolve(name, self.ctx.service)) else { return name };
-        if name.contains('/') { twins.stable_name(id) } else { relative_name(twins.stable_name(id), self.ctx.service) }
+        let stable = twins.find(&resolve(name, self.ctx.service)).map_or(name, |id| twins.stable_name(id));
+        DeviceKey(if name.contains('/') { stable } else { relative_name(stable, self.ctx.service) }.to_owned())
     }
 
     /// The twin that a reference of `twin` names.

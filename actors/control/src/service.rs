@@ -6,10 +6,11 @@ use jiff::tz::TimeZone;
 use kvarter_conventions::Calendar;
 use prost::Message;
 
+use crate::guard::relative_name;
 use crate::weekly::WeeklyProfile;
 use crate::{
-    Attribute, AttributeKey, Correction, Kind, LocalDays, Lookups, Numeric, Scope, Switch, Time, TrialDesign, Type,
-    Typical, ValueRef,
+    Attribute, AttributeKey, Correction, DeviceKey, Kind, LocalDays, Lookups, Numeric, Scope, Switch, Time,
+    TrialDesign, Type, Typical, ValueRef,
 };
 
 /// Largest stored state of an instance, without its items. A step with more fails.
@@ -117,6 +118,13 @@ pub enum Reach {
     City,
 }
 
+impl Reach {
+    /// A full name of the twin `twin` as a service stores it. A service of a district leaves out its own district.
+    pub fn shorten<'a>(self, name: &'a str, twin: &str) -> &'a str {
+        if self == Self::City { name } else { relative_name(name, twin) }
+    }
+}
+
 /// What a service is allowed to do.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Mode {
@@ -148,8 +156,7 @@ impl Mode {
 
 /// A reading of one of the attributes in [`Service::READS`].
 pub struct Reading<'a> {
-    /// As in [`crate::Twin::stable_full_name`].
-    pub device: &'a str,
+    pub(crate) device: &'a str,
     pub observed: Time,
     /// The town's holidays.
     pub calendar: &'a Calendar,
@@ -161,6 +168,7 @@ pub struct Reading<'a> {
 }
 
 impl<'a> Reading<'a> {
+    /// `device` is the stable name, as [`Reach::shorten`] returns it.
     pub fn new(device: &'a str, key: AttributeKey, value: ValueRef<'a>, observed: Time) -> Self {
         static UTC: TimeZone = TimeZone::UTC;
         Self { device, observed, calendar: Calendar::NONE, time_zone: &UTC, key, value, profile: None }
@@ -180,6 +188,10 @@ impl<'a> Reading<'a> {
     /// The same for numbers and integers alike.
     pub fn number<K: Kind, T: Numeric>(&self, attribute: Attribute<K, T>) -> Option<f64> {
         if self.key == attribute.key { self.value.number() } else { None }
+    }
+
+    pub fn device(&self) -> DeviceKey {
+        DeviceKey(self.device.to_owned())
     }
 
     pub fn key(&self) -> AttributeKey {

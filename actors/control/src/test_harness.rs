@@ -16,9 +16,9 @@ use kvarter_conventions::{Calendar, Point};
 
 use crate::twin::resolve;
 use crate::{
-    Attribute, AttributeKey, Change, Class, Context, Controller, Decisions, Definition, Forecast, GAIN_METRICS, Gain,
-    Input, Kind, Mode, Numeric, POSSIBLE_GAIN_METRICS, Quality, REASON, Reach, Reading, Reported, Role, Service,
-    StoredReason, Time, TwinId, Twins, Type, UNOBSERVED_MAX, Value, ValueRef, kinds,
+    Attribute, AttributeKey, Change, Class, Context, Controller, Decisions, Definition, DeviceKey, Forecast,
+    GAIN_METRICS, Gain, Input, Kind, Mode, Numeric, POSSIBLE_GAIN_METRICS, Quality, REASON, Reach, Reading, Reported,
+    Role, Service, StoredReason, Time, TwinId, Twins, Type, UNOBSERVED_MAX, Value, ValueRef, kinds,
 };
 use faults::Injection;
 pub use faults::SensorFault;
@@ -32,6 +32,11 @@ pub fn at(metres: f64) -> Point {
     #[expect(clippy::cast_possible_truncation, reason = "a test's few metres")]
     let north = (metres / 111_195.0 * 1e7) as i32;
     Point { latitude_e7: 561_000_000 + north, longitude_e7: 102_000_000 }
+}
+
+/// The key of the device that was registered with this name.
+pub fn key(name: &str) -> DeviceKey {
+    DeviceKey(name.to_owned())
 }
 
 pub struct Harness {
@@ -230,7 +235,8 @@ impl Harness {
         let quality = self.world.report(id, key.name, value.clone(), self.now);
         let is_read = self.definition.reads.contains(&key) && self.definition.reads_device(&self.world, id);
         if quality == Quality::Good && is_read {
-            let reading = Reading::new(self.world.stable_name(id), key, value.as_ref(), self.now);
+            let device = self.definition.reach.shorten(self.world.stable_name(id), &self.name);
+            let reading = Reading::new(device, key, value.as_ref(), self.now);
             let id = (self.definition.reach == Reach::District).then_some(id);
             self.controller.on_reading(id, &reading.with_calendar(&self.calendar), &self.time_zone);
         }
@@ -256,7 +262,8 @@ impl Harness {
         }
         let mut latest = self.decided.unwrap_or_default();
         for (observed, value) in readings {
-            let reading = Reading::new(self.world.stable_name(id), attribute.key, ValueRef::Number(value), observed);
+            let device = self.definition.reach.shorten(self.world.stable_name(id), &self.name);
+            let reading = Reading::new(device, attribute.key, ValueRef::Number(value), observed);
             self.controller.on_import(id, &reading.with_calendar(&self.calendar), &self.time_zone);
             latest = latest.max(observed);
         }

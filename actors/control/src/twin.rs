@@ -7,7 +7,8 @@ use kvarter_conventions::{Point, district_of_short, last_part};
 
 use crate::guard::{relative_name, trusted_value};
 use crate::{
-    Attribute, AttributeKey, Class, Exclusion, Input, Kind, Numeric, Role, Text, Time, TwinId, Twins, Type, ValueRef,
+    Attribute, AttributeKey, Class, Exclusion, Input, Kind, Numeric, Reach, Role, Text, Time, TwinId, Twins, Type,
+    ValueRef,
 };
 
 /// What all twins of one step share.
@@ -15,6 +16,7 @@ pub(crate) struct View<'a> {
     pub(crate) twins: &'a dyn Twins,
     pub(crate) inputs: &'a [Input],
     pub(crate) now: Time,
+    pub(crate) reach: Reach,
 }
 
 /// A device, service or record of the kind `K`. Each attribute has a method that does the same as [`Twin::get`].
@@ -38,17 +40,6 @@ impl<'a, K: Kind> Twin<'a, K> {
     /// Without the district.
     pub fn name(self) -> &'a str {
         last_part(self.full_name())
-    }
-
-    /// The full name under which the device got its id. A rename or a move does not change it, and no other registered
-    /// device has it. Use it for keys in stored state, for hashes and for the names of records, but not in sentences.
-    pub fn stable_full_name(self) -> &'a str {
-        self.view.twins.stable_name(self.id)
-    }
-
-    /// The name under which the device got its id. It has no district, unless the device has moved in from another one.
-    pub fn stable_name(self) -> &'a str {
-        relative_name(self.stable_full_name(), self.full_name())
     }
 
     /// The location with which it is registered. Vehicles report another one.
@@ -190,7 +181,7 @@ impl<'a, K: Kind> Twin<'a, K> {
         if K::CLASS == Class::Record {
             return self.desired_or_default(key.name);
         }
-        let View { twins, inputs, now } = *self.view;
+        let View { twins, inputs, now, .. } = *self.view;
         let input = inputs.iter().find(|input| input.attribute == key.name && input.kind == key.kind);
         let needs_declaration = K::CLASS == Class::Device && key.role == Role::Measured;
         debug_assert!(input.is_some() || !needs_declaration, "{}.{} is not a declared input", key.kind, key.name);

@@ -21,7 +21,7 @@ pub trait Twins {
 
     fn identity(&self, id: TwinId) -> Identity<'_>;
 
-    /// As in [`crate::Twin::stable_full_name`].
+    /// The full name under which the device got its id. Services get it as a [`crate::DeviceKey`].
     fn stable_name(&self, id: TwinId) -> &str {
         self.identity(id).name
     }

@@ -28,7 +28,8 @@ use kvarter_control::kinds::ev_charger::{
 };
 use kvarter_control::kinds::{self, EvCharger, charging};
 use kvarter_control::{
-    AttributeKey, Correction, Gain, Gains, Kind as _, Reading, Scope, Service, TrialDesign, Twin, mean, stored_times,
+    AttributeKey, Correction, DeviceKey, Gain, Gains, Kind as _, Reading, Scope, Service, TrialDesign, Twin, mean,
+    stored_times,
 };
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
@@ -57,18 +58,19 @@ const HEADROOM: f64 = 1.1;
 type Sessions<'a> = BTreeMap<&'a str, Session>;
 
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(crate) struct Charging {
     /// Charged so far.
     #[prost(double, tag = "1")]
     energy_kwh: f64,
     #[prost(double, tag = "2")]
     cost_eur: f64,
-    /// By the stable name of the solar plant.
+    /// By the key of the solar plant.
     #[prost(btree_map = "string, message", tag = "3")]
-    solar_outputs: BTreeMap<String, solar_power::Output>,
-    /// By the stable name of the transformer.
+    solar_outputs: BTreeMap<DeviceKey, solar_power::Output>,
+    /// By the key of the transformer.
     #[prost(btree_map = "string, message", tag = "4")]
-    other_loads: BTreeMap<String, OtherLoad>,
+    other_loads: BTreeMap<DeviceKey, OtherLoad>,
     #[prost(message, required, tag = "5")]
     savings: Savings,
     #[prost(message, required, tag = "6")]

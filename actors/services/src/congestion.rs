@@ -21,7 +21,6 @@ use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
 use crate::clock::LocalClock;
-use crate::names::key;
 use crate::relearn;
 use detector::Detector;
 use history::History;
@@ -104,7 +103,7 @@ impl Service for Congestion {
 
     #[expect(clippy::cast_possible_truncation, reason = "times need no more precision")]
     fn on_reading(&mut self, reading: &Reading<'_>, (): &mut ()) {
-        let key = key(reading.device);
+        let key = reading.device().checksum();
         if self.is_full() && !self.roads.contains_key(&key) {
             return;
         }
@@ -126,7 +125,7 @@ impl Service for Congestion {
         let mut jams = Vec::new();
         let has_unresolved = twins.iter().any(|twin| unresolved_jam(*twin) == Some(Jam::Widespread));
         for twin in twins {
-            let key = key(twin.stable_full_name());
+            let key = twin.key().checksum();
             if self.forget_on_request(twin, key) {
                 scope.derive(twin, JAM, Jam::None);
                 scope.derive(twin, JAMS, &History::default().to_list());
@@ -244,7 +243,7 @@ impl Congestion {
     fn check_capacity(&mut self, scope: &mut Scope<'_, Self>, twins: &[Twin<'_, TrafficFlowSensor>]) {
         let mut sensors = BTreeMap::new();
         for twin in twins {
-            if let Some(other) = sensors.insert(key(twin.stable_full_name()), twin) {
+            if let Some(other) = sensors.insert(twin.key().checksum(), twin) {
                 scope.report_problem_in_any_mode(text::same_key(other.full_name(), twin.full_name()));
             }
         }

@@ -19,7 +19,7 @@ use std::time::Duration;
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_control::kinds::tour::text;
 use kvarter_control::kinds::{FleetVehicle, Link, RoadSegment, Zone};
-use kvarter_control::{Gain, Kind as _, Mode, Scope, Service, Twin, Unstored};
+use kvarter_control::{DeviceKey, Gain, Kind as _, Mode, Scope, Service, Twin, Unstored};
 use kvarter_routing::{Arrival, Stop, StopId, Street, Streets, Visit, line_from_geojson};
 use prost::Message;
 use xxhash_rust::xxh3::{Xxh3, xxh3_64_with_seed};
@@ -52,6 +52,7 @@ pub(super) struct Errand {
 pub(super) type Errands<'a> = BTreeMap<&'a str, Errand>;
 
 #[derive(Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(super) struct Dispatcher {
     /// Hash of the situation for which the tours were planned.
     #[prost(fixed64, tag = "1")]
@@ -61,9 +62,9 @@ pub(super) struct Dispatcher {
     /// Errands for which the last search had no capacity.
     #[prost(uint64, tag = "3")]
     left_out: u64,
-    /// The stable full names of the vehicles that have stalled, and have served no stop since.
+    /// The vehicles that have stalled, and have served no stop since.
     #[prost(string, repeated, tag = "4")]
-    stalled: Vec<String>,
+    stalled: Vec<DeviceKey>,
 }
 
 /// What a node keeps between runs, and builds again after a failover.
@@ -228,7 +229,7 @@ impl Dispatcher {
     fn situation<S: Service>(&self, scope: &Scope<'_, S>, roster: &Roster<'_>, occasion: impl Hash) -> u64 {
         let mut hasher = self.hash_surroundings(scope, occasion);
         for crew in roster.crews.iter().filter(|crew| crew.is_on_duty) {
-            crew.vehicle.stable_full_name().hash(&mut hasher);
+            crew.vehicle.key().hash(&mut hasher);
             crew.until_s.map(f64::to_bits).hash(&mut hasher);
         }
         hasher.finish()
@@ -250,9 +251,7 @@ impl Dispatcher {
 
 impl StreetCache {
     fn read(&mut self, segments: &[Twin<'_, RoadSegment>], clock_s: f64) {
-        let hash = |segment: &Twin<'_, RoadSegment>| {
-            xxh3_64_with_seed(segment.stable_full_name().as_bytes(), segment.version())
-        };
+        let hash = |segment: &Twin<'_, RoadSegment>| xxh3_64_with_seed(segment.key().as_bytes(), segment.version());
         let version = segments.iter().map(hash).fold(0, u64::wrapping_add);
         if version != self.version || self.read_s == 0.0 {
             self.network = Streets::new(segments.iter().copied().filter_map(street));

@@ -11,7 +11,9 @@ use std::time::Duration;
 
 use kvarter_control::kinds::district_heating::{reason, text};
 use kvarter_control::kinds::{self, HeatMeter, HeatPlant, Weather, district_heating, heat_meter, heat_plant};
-use kvarter_control::{AttributeKey, Correction, Kind as _, Reading, Scope, Service, Twin, mean, stored_times};
+use kvarter_control::{
+    AttributeKey, Correction, DeviceReference, Kind as _, Reading, Scope, Service, Twin, mean, stored_times,
+};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
@@ -100,8 +102,8 @@ pub(crate) struct DistrictHeating {
     #[prost(double, tag = "3")]
     margin_k: f64,
     /// The meter of the coldest customer.
-    #[prost(string, tag = "4")]
-    coldest_meter: String,
+    #[prost(oneof = "DeviceReference", tags = "4")]
+    coldest_meter: Option<DeviceReference<4>>,
     /// How much warmer the next customer was.
     #[prost(double, tag = "5")]
     coldest_gap_k: f64,
@@ -288,7 +290,7 @@ impl DistrictHeating {
     /// What the worst-placed customer gets. While its meter is silent or ignored, it stays as far below the next one as it
     /// was.
     fn coldest_c(&mut self, scope: &mut Scope<'_, Self>) -> Option<f64> {
-        scope.update_name(&mut self.coldest_meter);
+        scope.refresh(&mut self.coldest_meter);
         let mut meters = scope.twins::<HeatMeter>();
         // Water that stands still cools, whatever the plant does.
         meters.retain(|meter| meter.flow() != Some(0.0));
@@ -298,13 +300,13 @@ impl DistrictHeating {
         forwards.drain(..rank);
         let ignored = ignore_outlier(scope, &mut forwards);
         let (coldest_c, name) = *forwards.first()?;
-        let is_silent = scope.find::<HeatMeter>(&self.coldest_meter).is_some_and(|it| forward_c(scope, it).is_none());
-        if is_silent || ignored == Some(self.coldest_meter.as_str()) {
+        let known = scope.referenced(&self.coldest_meter);
+        if known.is_some_and(|meter| forward_c(scope, meter).is_none() || ignored == Some(meter.name())) {
             return Some(coldest_c - self.coldest_gap_k);
         }
         // A value that stays the same may be frozen, and would distort the gap.
-        if name != self.coldest_meter || coldest_c != self.coldest_c {
-            name.clone_into(&mut self.coldest_meter);
+        if known.map(Twin::name) != Some(name) || coldest_c != self.coldest_c {
+            self.coldest_meter = scope.find::<HeatMeter>(name).map(Twin::reference);
             self.coldest_c = coldest_c;
             let next_c = forwards.get(1).map_or(coldest_c, |(next_c, _)| *next_c);
             self.coldest_gap_k = (next_c - coldest_c).min(GAP_MAX_K);

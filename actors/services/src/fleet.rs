@@ -207,7 +207,7 @@ impl Fleet {
             let place = gains.max_by(|one, other| one.0.total_cmp(&other.0)).map_or(crew.place, |(_, place)| place);
             *waiting.entry(cell(place)).or_default() += 1.0;
             if cell(place) != here && place.distance_m(crew.place) > POST_NEAR_M {
-                let id = StopId::of(&format!("wait {} {}", crew.vehicle.stable_full_name(), roster.now_s));
+                let id = StopId::of(&format!("wait {} {}", crew.vehicle.key(), roster.now_s));
                 crew.ahead.push(Stop::new(id, Action::Wait, "", place));
                 posted_m += place.distance_m(crew.place);
             }

@@ -30,7 +30,7 @@ use kvarter_control::kinds::electricity_meter::{TOTAL_ACTIVE_ENERGY_EXPORT, TOTA
 use kvarter_control::kinds::grid::{reason, text};
 use kvarter_control::kinds::{self, Transformer, grid, transformer};
 use kvarter_control::{
-    AttributeKey, Correction, Gain, Gains, Kind as _, Scope, Service, Time, TrialDesign, mean, stored_times,
+    AttributeKey, Correction, DeviceKey, Gain, Gains, Kind as _, Scope, Service, Time, TrialDesign, mean, stored_times,
 };
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
@@ -47,6 +47,7 @@ const LATE_MAX: Duration = Duration::from_mins(5);
 
 /// The tags 1 to 4 and 7 are from the versions that knew one transformer; see [`Grid::take_single_station`].
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(crate) struct Grid {
     #[prost(message, optional, tag = "1")]
     single_load: Option<DailyRates>,
@@ -59,17 +60,17 @@ pub(crate) struct Grid {
     /// What batteries have given so far.
     #[prost(double, tag = "5")]
     shifted_kwh: f64,
-    /// Since when the power of a device has not followed its order, microseconds since 1970, by its stable name.
+    /// Since when the power of a device has not followed its order, microseconds since 1970, by its key.
     #[prost(btree_map = "string, sint64", tag = "6")]
-    deviating_since_us: BTreeMap<String, i64>,
-    /// By the stable name of their transformer.
+    deviating_since_us: BTreeMap<DeviceKey, i64>,
+    /// By the key of their transformer.
     #[prost(btree_map = "string, message", tag = "8")]
-    stations: BTreeMap<String, Station>,
+    stations: BTreeMap<DeviceKey, Station>,
     #[prost(message, required, tag = "9")]
     gains: Gains,
-    /// The stable names of the devices that were left out for deviating, and have not followed an order since.
+    /// The devices that were left out for deviating, and have not followed an order since.
     #[prost(string, repeated, tag = "10")]
-    failed_devices: Vec<String>,
+    failed_devices: Vec<DeviceKey>,
 }
 
 stored_times!(Grid { deviating_since_us: restart, stations: nested });
@@ -147,10 +148,10 @@ impl Service for Grid {
         let mut known = std::mem::take(&mut self.stations);
         let mut gain = Gain::of(0.0);
         for area in areas {
-            let name = area.transformer.stable_name();
-            let mut station = known.remove(name).unwrap_or_else(|| self.take_single_station());
+            let key = area.transformer.key();
+            let mut station = known.remove(&key).unwrap_or_else(|| self.take_single_station());
             gain += station.decide(scope, area);
-            self.stations.insert(name.to_owned(), station);
+            self.stations.insert(key, station);
         }
         scope.count_gain(&mut self.gains, gain);
     }

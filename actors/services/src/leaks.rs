@@ -29,7 +29,9 @@ use std::time::Duration;
 
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::{self, WaterGauge, WaterPipe, leaks, water_gauge, water_pump, water_tank};
-use kvarter_control::{AttributeKey, Kind as _, Reading, Scope, Service, Time, Twin, Unstored, first_of};
+use kvarter_control::{
+    AttributeKey, DeviceReference, Kind as _, Reading, Scope, Service, Time, Twin, Unstored, first_of,
+};
 use kvarter_conventions::time::{DAY_H, HOUR_US};
 use prost::Message;
 
@@ -67,8 +69,8 @@ pub(crate) struct Leaks {
     #[prost(int64, tag = "3")]
     last_hour: i64,
     /// Only in states of earlier versions: the pipe or gauge of their one work order, and its text.
-    #[prost(string, tag = "4")]
-    device: String,
+    #[prost(oneof = "DeviceReference", tags = "4")]
+    device: Option<DeviceReference<4>>,
     #[prost(string, tag = "5")]
     task: String,
     #[prost(message, required, tag = "6")]
@@ -124,8 +126,8 @@ impl Service for Leaks {
         }
         self.decided_hour = hour_of(scope.now);
         for suspicion in &mut self.suspicions {
-            scope.update_name(&mut suspicion.meter);
-            scope.update_name(&mut suspicion.pipe);
+            scope.refresh(&mut suspicion.meter);
+            scope.refresh(&mut suspicion.pipe);
         }
         let was_leaking = self.has_leak_on_map();
         let gauges = used_gauges(scope);
@@ -150,7 +152,7 @@ impl Service for Leaks {
             scope.fall_back(gauges[gauge], text::DISAGREES);
         }
 
-        for zone in comparison.zones.iter().filter(|zone| !comparison.late_hours.contains_key(zone.meter)) {
+        for zone in comparison.zones.iter().filter(|zone| !comparison.late_hours.contains_key(zone.meter.name())) {
             suspicion::follow_zone(&mut self.suspicions, zone, self.hour, scope);
         }
         if let Some(leak) = fit.leak {
@@ -160,8 +162,9 @@ impl Service for Leaks {
         self.keep_work_orders(&comparison, scope);
         self.report_suspicions(scope);
 
-        let is_on_map = |meter: &str| comparison.zones.iter().all(|zone| zone.meter != meter || zone.is_on_map);
-        let on_map: Vec<&Suspicion> = self.suspicions.iter().filter(|suspicion| is_on_map(&suspicion.meter)).collect();
+        let is_on_map =
+            |one: &&Suspicion| comparison.zones.iter().all(|zone| zone.is_on_map || !zone.meter.is(&one.meter));
+        let on_map: Vec<&Suspicion> = self.suspicions.iter().filter(is_on_map).collect();
         self.is_new_use = !on_map.is_empty() && on_map.iter().all(|suspicion| suspicion.is_accepted(hour.number));
         if !on_map.is_empty() {
             self.last_hour = self.hour;
@@ -221,32 +224,32 @@ impl Leaks {
     fn adopt_earlier_order(&mut self, survey: &Survey<'_>, gauges: &[Twin<'_, WaterGauge>]) {
         let device = std::mem::take(&mut self.device);
         let task = std::mem::take(&mut self.task);
-        if device.is_empty() || !self.has_leak_on_map() {
+        if device.is_none() || !self.has_leak_on_map() {
             return;
         }
         let order = format!("leak-{}", self.first_hour);
         let mut suspicion =
             Suspicion { order, first_hour: self.first_hour, last_hour: self.hour, task, ..Suspicion::default() };
-        if let Some(pipe) = survey.twins.iter().position(|pipe| pipe.name() == device) {
+        if let Some(pipe) = survey.twins.iter().position(|pipe| pipe.is(&device)) {
             let meter = survey.pipes[pipe].ends.into_iter().flatten().find_map(|node| self.network.0.meter_of(node));
-            suspicion.meter = meter.map_or("", |meter| gauges[meter].name()).to_owned();
-            suspicion.pipe = device;
+            suspicion.meter = meter.map(|meter| gauges[meter].reference());
+            suspicion.pipe = Some(survey.twins[pipe].reference());
         } else {
-            suspicion.meter = device;
+            suspicion.meter = gauges.iter().find(|gauge| gauge.is(&device)).map(|gauge| gauge.reference());
         }
         self.suspicions.push(suspicion);
     }
 
     fn locate<'a>(&self, leak: Leak, survey: &Survey<'a>, gauges: &[Twin<'a, WaterGauge>]) -> Location<'a> {
         let network = &self.network.0;
-        let meter = network.meter_of(leak.node).map_or("", |meter| gauges[meter].name());
+        let meter = network.meter_of(leak.node).map(|meter| gauges[meter]);
         let mut task = text::leak(leak.flow_m3_h, &survey.nodes[leak.node], leak.score, FOUND_SCORE);
         let valves: Vec<&str> =
             network.valves_around(leak.node).iter().map(|pipe| survey.twins[*pipe].name()).collect();
         if !valves.is_empty() {
             task = text::with_valves(&task, first_of(&valves, NAMES_MAX));
         }
-        let pipe = survey.twins[network.pipe_at(leak.node)].name();
+        let pipe = survey.twins[network.pipe_at(leak.node)];
         Location { meter, pipe, task, flow_m3_h: leak.flow_m3_h, score: leak.score }
     }
 
@@ -259,7 +262,7 @@ impl Leaks {
             suspicion.forget_loss(scope);
         }
         let is_over = |suspicion: &mut Suspicion| {
-            let hour = comparison.late_hours.get(suspicion.meter.as_str()).copied().unwrap_or(self.hour);
+            let hour = comparison.late_hours.get(scope.name_of(&suspicion.meter)).copied().unwrap_or(self.hour);
             !suspicion.keep_work_order(comparison, scope, hour)
         };
         for Suspicion { order, task, .. } in self.suspicions.extract_if(.., is_over) {

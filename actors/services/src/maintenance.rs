@@ -256,8 +256,9 @@ impl<'a> Survey<'a> {
                 scope.derive(twin, days_left, finding.as_ref().map_or(HEALTHY_DAYS_LEFT, |finding| finding.days_left));
                 let mut order = health.order.clone();
                 if order.is_empty() {
-                    let feeder = twin.get(upstream).map(|name| scope.stable_name(name));
-                    let cause = feeder.or(twin.label("street")).unwrap_or(twin.stable_name());
+                    let feeder = twin.get(upstream).map(|name| scope.key_of(name).to_string());
+                    let cause =
+                        feeder.or(twin.label("street").map(str::to_owned)).unwrap_or_else(|| twin.key().to_string());
                     order = name_new_order(scope, &record_name(&format!("wear {cause}")));
                 }
                 if finding.is_some() {

@@ -28,7 +28,6 @@ use prost::Message;
 
 use self::timetable::{DISTRICT_LABEL, Journey, NoJourney, Timetable, TimetableCache, trip_key};
 use self::tour::Tour;
-use crate::names::key;
 use crate::whole::whole;
 
 /// Arrivals within this time are predicted and shown.
@@ -51,12 +50,12 @@ const STRETCHES_MAX: usize = 20_000;
 /// What buses do between two decisions. Only a replay has more.
 const PHASES_MAX: usize = 1_000_000;
 
-/// The twins of buses by [`key`].
+/// The twins of buses by the checksum of their keys.
 type BusTwins<'a> = BTreeMap<u32, Twin<'a, kinds::Bus>>;
 
 #[derive(Message)]
 pub(crate) struct PublicTransport {
-    /// By [`key`].
+    /// By the checksum of their keys.
     #[prost(btree_map = "fixed32, message", tag = "1")]
     buses: BTreeMap<u32, Bus>,
     /// By [`timetable::stretch_key`]: [`Stretch::pack`].
@@ -135,7 +134,7 @@ impl Service for PublicTransport {
     const READS: &[AttributeKey] = &[TRIP_ID.key, CURRENT_STOP_SEQUENCE.key, CURRENT_STATUS.key];
 
     fn on_reading(&mut self, reading: &Reading<'_>, (): &mut ()) {
-        let key = key(reading.device);
+        let key = reading.device().checksum();
         let now_s = whole(reading.observed.seconds());
         let is_known = self.buses.contains_key(&key);
         if !is_known && self.buses.len() >= BUSES_MAX {
@@ -335,7 +334,7 @@ fn explain_buses(scope: &mut Scope<'_, PublicTransport>, tours: &[Tour<'_>], twi
 fn bus_twins<'a>(scope: &mut Scope<'a, PublicTransport>) -> BusTwins<'a> {
     let mut twins = BTreeMap::new();
     for bus in scope.all::<kinds::Bus>() {
-        if let Some(other) = twins.insert(key(bus.stable_full_name()), bus) {
+        if let Some(other) = twins.insert(bus.key().checksum(), bus) {
             scope.report_problem_in_any_mode(text::same_key(other.full_name(), bus.full_name()));
         }
     }

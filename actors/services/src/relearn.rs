@@ -5,12 +5,10 @@
 
 use kvarter_control::{Kind, Twin};
 
-use crate::names::key;
-
 pub(crate) const LABEL: &str = "relearn";
 
 /// A hash of the sensor's label, unless that is the `handled` one. Removing the label is no request, since an import of
 /// the device list may do that.
 pub(crate) fn new_request<K: Kind>(sensor: Twin<'_, K>, handled: Option<u32>) -> Option<u32> {
-    sensor.label(LABEL).map(key).filter(|request| Some(*request) != handled)
+    sensor.label(LABEL).map(|label| crc32fast::hash(label.as_bytes())).filter(|request| Some(*request) != handled)
 }

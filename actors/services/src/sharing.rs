@@ -14,8 +14,6 @@ use kvarter_conventions::Point;
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
-use crate::names::key;
-
 /// A station needs a move when so small a share of its places is taken, or free. Assumed, as are the next ones.
 const RESERVE: f64 = 0.15;
 /// Vehicles of one move.
@@ -90,7 +88,7 @@ impl Service for Sharing {
 
     fn on_reading(&mut self, reading: &Reading<'_>, (): &mut ()) {
         let Some(vehicles) = reading.get(NUM_VEHICLES_AVAILABLE) else { return };
-        let key = key(reading.device);
+        let key = reading.device().checksum();
         if let Some(count) = self.counts.get_mut(&key) {
             if count.vehicles != vehicles {
                 self.rented += (count.vehicles - vehicles).max(0);
@@ -205,8 +203,8 @@ impl Sharing {
             let (Some(from), Some(to)) = (job.from_station(), job.to_station()) else { continue };
             let quantity = job.quantity().unwrap_or_default();
             if has_counted {
-                self.counts.entry(key(scope.stable_name(from))).and_modify(|count| count.moved -= quantity);
-                self.counts.entry(key(scope.stable_name(to))).and_modify(|count| count.moved += quantity);
+                self.counts.entry(scope.key_of(from).checksum()).and_modify(|count| count.moved -= quantity);
+                self.counts.entry(scope.key_of(to).checksum()).and_modify(|count| count.moved += quantity);
             }
             self.delivered_s = self.delivered_s.max(delivered_s);
         }
@@ -215,7 +213,7 @@ impl Sharing {
     /// The rentals since the last call for which the station would have had no vehicle without the moves. Its count must
     /// include all its moves.
     fn additional_rentals(&mut self, station: Twin<'_, SharingStation>) -> i64 {
-        let Some(count) = self.counts.get_mut(&key(station.stable_full_name())) else { return 0 };
+        let Some(count) = self.counts.get_mut(&station.key().checksum()) else { return 0 };
         let (Some(available), Some(capacity)) = (station.num_vehicles_available(), station.capacity()) else {
             return 0;
         };
@@ -225,7 +223,7 @@ impl Sharing {
     }
 
     fn is_frozen(&self, station: Twin<'_, SharingStation>, observed: Time, moves: &[Twin<'_, Job>]) -> bool {
-        let Some(count) = self.counts.get(&key(station.stable_full_name())) else { return false };
+        let Some(count) = self.counts.get(&station.key().checksum()) else { return false };
         let unchanged = count.since_s..observed.seconds();
         let deliveries = moves.iter().filter_map(|job| job.delivered_at());
         deliveries.filter(|delivered_s| unchanged.contains(delivered_s)).count() >= UNNOTICED_MOVES_MAX
@@ -236,7 +234,7 @@ impl Sharing {
         if self.counts.len() < STATIONS_MAX {
             return;
         }
-        let keys: BTreeSet<u32> = stations.iter().map(|station| key(station.stable_full_name())).collect();
+        let keys: BTreeSet<u32> = stations.iter().map(|station| station.key().checksum()).collect();
         self.counts.retain(|key, _| keys.contains(key));
         if keys.len() > STATIONS_MAX {
             scope.report_problem_in_any_mode(text::too_many_stations(STATIONS_MAX, keys.len()));
@@ -331,7 +329,7 @@ fn order(scope: &mut Scope<'_, Sharing>, &Move { ref from, ref to, quantity }: &
         job::FROM_STATION.with(from.twin.full_name()),
         job::TO_STATION.with(to.twin.full_name()),
     ];
-    let name = record_name(&format!("move {due_s} {}", to.twin.stable_full_name()));
+    let name = record_name(&format!("move {due_s} {}", to.twin.key()));
     scope.keep_record::<Job>(&name, Some(from.place), &content);
     let [available, capacity] = filling(from.twin);
     scope.explain(from.twin, reason::gives(available, capacity, quantity as f64, to.twin.full_name()));

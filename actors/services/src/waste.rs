@@ -27,7 +27,6 @@ use prost::Message;
 use crate::dispatch::{
     Conditions, Crew, Dispatcher, Errand, Errands, Roster, STOPS_MAX, driving_saved, has_depot_and_shift,
 };
-use crate::names::key;
 use bin::{Bin, Horizon, Rules, bit};
 use explanation::Explanation;
 use ledger::Ledger;
@@ -58,7 +57,7 @@ const BREAK_DAYS_MAX: i64 = 21;
 pub(crate) struct Waste {
     #[prost(message, required, tag = "1")]
     dispatcher: Dispatcher,
-    /// When crews emptied the bins whose sensors have not shown it yet: seconds since 1970, by their [`key`].
+    /// When crews emptied the bins whose sensors have not shown it yet: seconds since 1970, by the checksum of their keys.
     #[prost(btree_map = "fixed32, float", tag = "2")]
     emptied_s: BTreeMap<u32, f32>,
     /// How often a truck has finished while too many bins were left.
@@ -110,7 +109,7 @@ impl Service for Waste {
             }
             return;
         };
-        self.schedule.update_names(scope);
+        self.schedule.refresh_trucks(scope);
         self.schedule.begin_day(roster.local_clock.day(roster.now_s));
         let town = self.read_town(scope, &roster);
         let horizon = self.schedule_round(&town, &roster);
@@ -175,7 +174,7 @@ impl Waste {
             {
                 scope.fall_back(bin.twin, text::SILENT);
             }
-            if let Some(emptied_s) = self.emptied_s.get(&key(bin.twin.stable_full_name())) {
+            if let Some(emptied_s) = self.emptied_s.get(&bin.twin.key().checksum()) {
                 *bin = bin.emptied(f64::from(*emptied_s));
             }
         }
@@ -293,9 +292,9 @@ impl Waste {
         let midnight_s = roster.local_clock.time_s(roster.local_clock.day(roster.now_s), 0.0);
         let mut emptyings = Vec::new();
         for bin in bins {
-            let key = key(bin.twin.stable_full_name());
+            let key = bin.twin.key().checksum();
             let on_sheet = sheets.get(&bin.id);
-            let by_sheet_s = on_sheet.and_then(|emptying| emptying.done_s(bin, roster)).map(rounded);
+            let by_sheet_s = on_sheet.and_then(|emptying| emptying.done_s(scope, bin, roster)).map(rounded);
             // Today's sheet is evaluated anew in each run, since its driver may contradict it.
             let is_settled = |at_s: &f32| on_sheet.is_none() || f64::from(*at_s) < midnight_s - RESOLUTION_S;
             let known_s = self.emptied_s.get(&key).copied().filter(is_settled);
@@ -304,7 +303,7 @@ impl Waste {
                 emptyings.push((key, emptied_s));
             }
         }
-        let served = roster.just_served(Action::Empty).map(|stop| key(scope.stable_name(&stop.subject)));
+        let served = roster.just_served(Action::Empty).map(|stop| scope.key_of(&stop.subject).checksum());
         emptyings.extend(served.map(|key| (key, rounded(roster.now_s))));
         emptyings.sort_by(|(_, one_s), (_, other_s)| one_s.total_cmp(other_s));
         let too_many = emptyings.len().saturating_sub(EMPTIED_MAX);
@@ -344,7 +343,7 @@ fn errands<'a>(roster: &Roster<'_>, bins: &[Bin<'a>], horizon: Horizon, rules: R
         let mut bin = *bin;
         bin.is_on_tour = planned.contains_key(name);
         let Some(task) = bin.task(horizon, rules) else { continue };
-        let new_id = || StopId::of(&format!("empty {} {}", bin.twin.stable_full_name(), roster.now_s));
+        let new_id = || StopId::of(&format!("empty {} {}", bin.twin.key(), roster.now_s));
         let id = planned.get(name).map_or_else(new_id, |(stop, _)| stop.id);
         let stops = task.visits.into_iter().map(|visit| (Stop::new(id, Action::Empty, name, visit.place), visit));
         errands.insert(name, Errand { stops: stops.collect(), prize_m: task.prize_m, carrier: None });

@@ -351,11 +351,11 @@ fn follow_plan(scope: &mut Scope<'_, WaterSupply>, situation: &Situation, tank: 
     }
 }
 
-/// By `startOrder` and stable name, with the released ones.
+/// By `startOrder` and key, with the released ones.
 fn pumps_of<'a>(scope: &Scope<'a, WaterSupply>, tank: Twin<'_, WaterTank>) -> Vec<Pump<'a>> {
     let mut pumps = scope.all::<WaterPump>();
     pumps.retain(|pump| pump.refers_to(water_pump::TANK, tank));
-    pumps.sort_by_key(|pump| (pump.start_order().unwrap_or(i64::MAX), pump.stable_name()));
+    pumps.sort_by_key(|pump| (pump.start_order().unwrap_or(i64::MAX), pump.key()));
     pumps
 }
 

@@ -202,7 +202,8 @@ impl Instance {
             Event::Reading { device, .. } if !self.reads_device(device, ctx) => {}
             Event::Reading { device, key, value, observed, is_imported } => {
                 let Some((name, _)) = ctx.state.identity(device) else { return };
-                let name = ctx.state.device(device).map_or(name, crate::TwinRef::stable_name);
+                let stable_name = ctx.state.device(device).map_or(name, crate::TwinRef::stable_name);
+                let name = kvarter_control::Reach::District.shorten(stable_name, name);
                 let reading = Reading::new(name, key, value.as_ref(), observed).with_calendar(ctx.catalog.calendar());
                 self.on_reading(device, &reading, is_imported, ctx);
             }

@@ -78,9 +78,9 @@ impl Charging {
                 continue;
             }
             let sun = Sun::of(&plants, |plant| has_one || plant.refers_to(solar::TRANSFORMER, transformer));
-            let mut load = previous.remove(transformer.stable_name());
+            let mut load = previous.remove(&transformer.key());
             let other_kw = other_kw(scope, transformer, drawn_w(&fed) / 1_000.0, sun, &mut load);
-            self.other_loads.extend(load.map(|load| (transformer.stable_name().to_owned(), load)));
+            self.other_loads.extend(load.map(|load| (transformer.key(), load)));
             let usable_kw = if load.is_some() { USABLE * rating_kw } else { rating_kw };
             let peak_kw = load.map_or(0.0, |load| load.peak_kw);
             connections.push(Connection::new(fed, usable_kw, (usable_kw - peak_kw).floor(), other_kw, sun));

@@ -9,7 +9,7 @@ use std::time::Duration;
 use kvarter_control::kinds::Solar;
 use kvarter_control::kinds::charging::text;
 use kvarter_control::kinds::solar::{ACTIVE_POWER, POWER_LIMIT};
-use kvarter_control::{Scope, Time, Twin, stored_times};
+use kvarter_control::{DeviceKey, Scope, Time, Twin, stored_times};
 use kvarter_conventions::Sun;
 use prost::Message;
 
@@ -44,7 +44,7 @@ stored_times!(Output { since_us: restart });
 /// The plants that can be relied on, and what each gives: nothing at night, and at most its peak power. Updates `outputs`.
 pub(super) fn powers_kw<'a>(
     scope: &mut Scope<'a, Charging>,
-    outputs: &mut BTreeMap<String, Output>,
+    outputs: &mut BTreeMap<DeviceKey, Output>,
 ) -> Vec<(Twin<'a, Solar>, f64)> {
     let sun = Sun::at(scope.now.0);
     let previous = std::mem::take(outputs);
@@ -53,10 +53,10 @@ pub(super) fn powers_kw<'a>(
         let is_below = |degrees: f64| plant.place().is_some_and(|place| sun.elevation_deg(place) < degrees);
         let has_drifted = match plant.active_power() {
             Some(power_kw) if is_below(DARK_DEG) => power_kw > DARK_MAX_KW,
-            _ => previous.get(plant.stable_name()).is_some_and(|output| output.has_drifted),
+            _ => previous.get(&plant.key()).is_some_and(|output| output.has_drifted),
         };
         if has_drifted {
-            outputs.insert(plant.stable_name().to_owned(), Output { has_drifted, ..Output::default() });
+            outputs.insert(plant.key(), Output { has_drifted, ..Output::default() });
             scope.fall_back(plant, text::SOLAR_IN_THE_DARK);
             continue;
         }
@@ -66,9 +66,9 @@ pub(super) fn powers_kw<'a>(
             continue;
         }
         let measured = plant.observed(ACTIVE_POWER).unwrap_or_default();
-        let unchanged = previous.get(plant.stable_name()).filter(|output| output.power_kw == power_kw);
+        let unchanged = previous.get(&plant.key()).filter(|output| output.power_kw == power_kw);
         let since_us = unchanged.map_or(measured.0, |output| output.since_us);
-        outputs.insert(plant.stable_name().to_owned(), Output { power_kw, since_us, has_drifted });
+        outputs.insert(plant.key(), Output { power_kw, since_us, has_drifted });
         if measured.since(Time(since_us)) >= UNCHANGED_MAX && !is_curtailed(plant, power_kw) {
             scope.fall_back(plant, text::SOLAR_FROZEN);
             continue;

@@ -1,7 +1,7 @@
 //! Congested and empty roads, jams and their alarms, replays, and the size of the state.
 
 use kvarter_control::STATE_BYTES_MAX;
-use kvarter_control::test_harness::Harness;
+use kvarter_control::test_harness::{Harness, key};
 
 use super::*;
 
@@ -50,7 +50,7 @@ fn an_empty_road_that_reports_speed_0_is_not_the_worst_road_but_a_standing_queue
     report(&mut city, "a/ring", 10.0, 100);
     (0..500).for_each(|_| report(&mut city, "b/quay", 0.0, 0));
     assert_eq!(worst_road(&mut city), "a/ring");
-    assert_eq!(city.service::<Congestion>().roads[&key("b/quay")].free_kmh, 50.0);
+    assert_eq!(city.service::<Congestion>().roads[&key("b/quay").checksum()].free_kmh, 50.0);
     city.report("b/quay", OCCUPANCY, 0.9);
     assert_eq!(worst_road(&mut city), "b/quay");
 }
@@ -110,7 +110,7 @@ fn the_maximum_number_of_roads_fits_into_the_state_and_further_ones_are_a_proble
     report(&mut city, "a/19999", 50.0, 10);
     city.run();
     assert_eq!(city.problem(), "");
-    assert!(city.service::<Congestion>().roads.contains_key(&key("a/19999")));
+    assert!(city.service::<Congestion>().roads.contains_key(&key("a/19999").checksum()));
     let mut jammed = Congestion { roads: city.service::<Congestion>().roads.clone(), ..Congestion::default() };
     for road in jammed.roads.values_mut() {
         road.is_jammed = true;
@@ -153,7 +153,7 @@ fn one_slow_vehicle_whose_speed_an_empty_road_repeats_is_no_jam() {
     assert_eq!(city.reported("a/ring", JAMS), None);
     assert_eq!(city.reason("a/ring"), "No jam, since the road is empty.");
     assert_eq!(city.reason("b/quay"), "Not evaluated, since the speed is missing, old or implausible.");
-    assert!(city.service::<Congestion>().roads[&key("a/ring")].free_kmh > 49.0);
+    assert!(city.service::<Congestion>().roads[&key("a/ring").checksum()].free_kmh > 49.0);
 }
 
 #[test]

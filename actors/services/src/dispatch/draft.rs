@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use kvarter_control::DeviceKey;
 use kvarter_control::kinds::fleet_vehicle::ServiceProvided;
 use kvarter_conventions::Point;
 use kvarter_routing::{Action, Arrival, Stop, StopId, Task, TourStep, Vehicle};
@@ -30,7 +31,7 @@ pub(super) struct Draft {
 }
 
 struct Start {
-    vehicle: String,
+    vehicle: DeviceKey,
     /// The stop that it keeps.
     next: Option<Stop>,
     depot: Option<Point>,
@@ -57,8 +58,7 @@ impl Draft {
             if crew.is_by_phone && crew.is_on_duty {
                 keep_errands(crew, index, &mut errands);
             }
-            let name = crew.vehicle.stable_full_name().to_owned();
-            starts.push(Start { vehicle: name, next, depot: vehicle.depot, at_s: roster.now_s });
+            starts.push(Start { vehicle: crew.vehicle.key(), next, depot: vehicle.depot, at_s: roster.now_s });
             vehicles.push(vehicle);
         }
         let crews = roster.on_duty();
@@ -87,7 +87,7 @@ impl Draft {
     pub(super) fn hand_out(&self, roster: &mut Roster<'_>, arrivals: &mut BTreeMap<StopId, Arrival>) {
         let Some(tours) = self.search.tours() else { return };
         for (start, tour) in self.starts.iter().zip(tours) {
-            let is_own = |crew: &&mut Crew<'_>| crew.vehicle.stable_full_name() == start.vehicle && !crew.is_held;
+            let is_own = |crew: &&mut Crew<'_>| crew.vehicle.key() == start.vehicle && !crew.is_held;
             let Some(crew) = roster.crews.iter_mut().find(is_own) else { continue };
             let stop = |(number, step): (usize, &TourStep)| match *step {
                 TourStep::Visit { task, visit } => Some(self.errands[task].stops[visit].0.clone()),

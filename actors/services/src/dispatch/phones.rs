@@ -35,7 +35,7 @@ impl<'a> Phones<'a> {
         let mut phones = Self { linked, ..Self::default() };
         for twin in vehicles {
             let vehicle = twin.full_name();
-            let name = record_name(&vehicle_record("logbook", twin.stable_full_name()));
+            let name = record_name(&vehicle_record("logbook", &twin.key().to_string()));
             let Some(record) = scope.find::<kinds::Logbook>(&name) else { continue };
             let mut logbook = Logbook::decode(record.served(), record.inaccessible());
             logbook.retain(|_, at_s| {

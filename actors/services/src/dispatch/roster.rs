@@ -106,7 +106,7 @@ impl<'a> Roster<'a> {
     pub(super) fn update_names<S: Service>(&mut self, scope: &Scope<'_, S>) {
         for Crew { ahead, just_served, recorded, .. } in &mut self.crews {
             for stop in ahead.iter_mut().chain(just_served).chain(recorded) {
-                scope.update_name(&mut stop.subject);
+                stop.subject = scope.present_name(&stop.subject).to_owned();
             }
         }
     }
@@ -352,5 +352,5 @@ fn decode_ids(list: Option<&str>) -> Option<BTreeSet<StopId>> {
 }
 
 fn tour_name(vehicle: Twin<'_, FleetVehicle>) -> String {
-    record_name(&vehicle_record("tour", vehicle.stable_full_name()))
+    record_name(&vehicle_record("tour", &vehicle.key().to_string()))
 }

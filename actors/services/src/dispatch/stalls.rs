@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::fleet_vehicle::ServiceStatus;
 use kvarter_control::kinds::tour::text;
-use kvarter_control::{Scope, Service};
+use kvarter_control::{DeviceKey, Scope, Service};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_routing::Action;
 
@@ -22,42 +22,41 @@ const RETRY_AFTER_S: f64 = 6.0 * HOUR_S;
 #[derive(Default)]
 pub(super) struct Stalls {
     /// By vehicle, since when it has had a stop to serve and has served none.
-    due_since_s: BTreeMap<String, f64>,
+    due_since_s: BTreeMap<DeviceKey, f64>,
 }
 
 impl Stalls {
-    /// Takes the crews that have stalled off duty, if another crew can take their stops. `failed` has the stable full
-    /// names of the vehicles that have stalled at some time, and have served no stop since.
-    pub(super) fn check(&mut self, roster: &mut Roster<'_>, failed: &mut Vec<String>) {
-        let is_idle =
-            |crew: &Crew<'_>, name: &str| crew.vehicle.stable_full_name() == name && crew.just_served.is_empty();
-        failed.retain(|name| roster.crews.iter().any(|crew| is_idle(crew, name)));
+    /// Takes the crews that have stalled off duty, if another crew can take their stops. `failed` has the vehicles
+    /// that have stalled at some time, and have served no stop since.
+    pub(super) fn check(&mut self, roster: &mut Roster<'_>, failed: &mut Vec<DeviceKey>) {
+        let is_idle = |crew: &Crew<'_>, key: &DeviceKey| crew.vehicle.key() == *key && crew.just_served.is_empty();
+        failed.retain(|key| roster.crews.iter().any(|crew| is_idle(crew, key)));
         let before = std::mem::take(&mut self.due_since_s);
         let mut stalled = Vec::new();
         for crew in roster.crews.iter().filter(|crew| crew.is_on_duty && crew.just_served.is_empty()) {
-            let name = crew.vehicle.stable_full_name();
-            let since_s = before.get(name).copied().unwrap_or(roster.now_s);
+            let key = crew.vehicle.key();
+            let since_s = before.get(&key).copied().unwrap_or(roster.now_s);
             let waited_s = roster.now_s - since_s;
             let has_stalled = waited_s >= STALLED_AFTER_S;
             if has_due_stop(crew, roster.now_s) || (has_stalled && waited_s < RETRY_AFTER_S) {
-                self.due_since_s.insert(name.to_owned(), since_s);
-                stalled.extend(has_stalled.then_some(name));
+                self.due_since_s.insert(key.clone(), since_s);
+                stalled.extend(has_stalled.then_some(key));
             }
         }
         if roster.on_duty() > stalled.len() {
-            for crew in roster.crews.iter_mut().filter(|crew| stalled.contains(&crew.vehicle.stable_full_name())) {
+            for crew in roster.crews.iter_mut().filter(|crew| stalled.contains(&crew.vehicle.key())) {
                 crew.is_on_duty = false;
             }
         }
-        failed.extend(stalled.into_iter().map(str::to_owned));
+        failed.extend(stalled);
         failed.sort();
         failed.dedup();
     }
 }
 
 /// `failed` is as in [`Stalls::check`].
-pub(super) fn report<S: Service>(scope: &mut Scope<'_, S>, roster: &Roster<'_>, failed: &[String]) {
-    let has_failed = |crew: &&Crew<'_>| failed.iter().any(|name| name == crew.vehicle.stable_full_name());
+pub(super) fn report<S: Service>(scope: &mut Scope<'_, S>, roster: &Roster<'_>, failed: &[DeviceKey]) {
+    let has_failed = |crew: &&Crew<'_>| failed.contains(&crew.vehicle.key());
     let (stalled, others): (Vec<_>, Vec<_>) = roster.crews.iter().partition(has_failed);
     if stalled.is_empty() {
         return;

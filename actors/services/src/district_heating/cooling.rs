@@ -103,7 +103,7 @@ struct Customer<'a> {
 
 impl Customer<'_> {
     fn first_order(&self) -> String {
-        record_name(&format!("cooling {}", self.meter.stable_name()))
+        record_name(&format!("cooling {}", self.meter.key()))
     }
 
     fn order(&self) -> String {

@@ -10,7 +10,7 @@ use std::ops::Range;
 
 use kvarter_control::kinds::battery::POWER_SETPOINT;
 use kvarter_control::kinds::grid::text;
-use kvarter_control::{Gain, Mode, Scope, Time, stored_times};
+use kvarter_control::{DeviceKey, Gain, Mode, Scope, Time, stored_times};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
@@ -31,6 +31,7 @@ const FREE_LEVELS: Range<f64> = 0.02..0.98;
 
 /// The situation at the last decision.
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(super) struct Comparison {
     #[prost(sint64, tag = "1")]
     time_us: i64,
@@ -40,9 +41,9 @@ pub(super) struct Comparison {
     #[prost(double, tag = "3")]
     load_kw: f64,
     // The tags 4, 6 and 7 were mean and peak loads.
-    /// By the stable name of the real battery.
+    /// By the key of the real battery.
     #[prost(btree_map = "string, message", tag = "5")]
-    pub(super) batteries: BTreeMap<String, Simulated>,
+    pub(super) batteries: BTreeMap<DeviceKey, Simulated>,
     #[prost(message, optional, tag = "8")]
     achieved: Option<AvoidedPeak>,
     /// While the service advises. It is kept apart, so that its corrections do not reach `gain`.
@@ -87,9 +88,9 @@ impl Comparison {
         let mut drawn =
             Drawn { without_batteries_kw: self.load_kw, baseline_kw: self.load_kw, steered_kw: self.load_kw };
         for battery in batteries {
-            let name = battery.twin.stable_name();
+            let key = battery.twin.key();
             let level = battery.level.clamp(0.0, 1.0);
-            let known = previous.remove(name);
+            let known = previous.remove(&key);
             let mut efficiency = known.and_then(|known| known.efficiency).unwrap_or_default();
             let known = if is_observed { known } else { None };
             if let Some(level_before) = known.and_then(|known| known.level) {
@@ -119,7 +120,7 @@ impl Comparison {
             simulated.load_kw = battery.load_kw;
             simulated.level = Some(battery.level);
             simulated.efficiency = Some(efficiency);
-            self.batteries.insert(name.to_owned(), simulated);
+            self.batteries.insert(key, simulated);
         }
         self.time_us = scope.now.0;
         self.load_kw = load_kw;
@@ -133,7 +134,7 @@ impl Comparison {
     /// Takes the orders that hold until the next call of [`Self::advance`].
     pub(super) fn note_orders(&mut self, batteries: &[Battery<'_>]) {
         for battery in batteries {
-            if let Some(simulated) = self.batteries.get_mut(battery.twin.stable_name()) {
+            if let Some(simulated) = self.batteries.get_mut(&battery.twin.key()) {
                 simulated.has_same_order = (battery.desired_kw - battery.load_kw).abs() < ORDER_STEP_KW;
             }
         }

@@ -84,7 +84,7 @@ impl Station {
     /// Gives the comparison what the batteries would do now with the charge that they would have by following advice.
     fn advise(&mut self, schedules: &[Schedule<'_, '_>], costs: &Costs<'_>, mut transformer_kw: f64) {
         for schedule in schedules {
-            let Some(simulated) = self.comparison.batteries.get_mut(schedule.battery.twin.stable_name()) else {
+            let Some(simulated) = self.comparison.batteries.get_mut(&schedule.battery.twin.key()) else {
                 continue;
             };
             transformer_kw += schedule.discharge_kw[0];

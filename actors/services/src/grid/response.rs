@@ -8,7 +8,7 @@ use std::time::Duration;
 use kvarter_control::kinds::alarm::text::about;
 use kvarter_control::kinds::grid::text;
 use kvarter_control::kinds::{Battery, Building, Solar, WindTurbine, battery, building, solar, wind_turbine};
-use kvarter_control::{Attribute, Kind, Mode, Scope, Time, Twin};
+use kvarter_control::{Attribute, DeviceKey, Kind, Mode, Scope, Time, Twin};
 
 use super::Grid;
 use super::battery::rating_kw;
@@ -37,8 +37,8 @@ struct Check<'s, 'a> {
     scope: &'s mut Scope<'a, Grid>,
     /// Gets the results of this run.
     grid: &'s mut Grid,
-    previous_us: BTreeMap<String, i64>,
-    previous_failed: Vec<String>,
+    previous_us: BTreeMap<DeviceKey, i64>,
+    previous_failed: Vec<DeviceKey>,
     /// The problems of the failed devices that are being tried again.
     on_retry: Vec<String>,
 }
@@ -104,17 +104,17 @@ impl Check<'_, '_> {
         if twin.is_excluded() {
             return;
         }
-        let name = twin.stable_name();
+        let key = twin.key();
         let response = if twin.overridden(order).is_some() { None } else { response };
         let cause = || text::not_following(power.key.name, order.key.name);
         if !self.scope.is_released(twin) && self.is_overdue(twin, power, order, response) {
             self.scope.leave_out(twin, &cause());
-        } else if response != Some(Response::Follows) && self.previous_failed.iter().any(|failed| failed == name) {
+        } else if response != Some(Response::Follows) && self.previous_failed.contains(&key) {
             self.on_retry.push(about(twin.name(), cause()));
         } else {
             return;
         }
-        self.grid.failed_devices.push(name.to_owned());
+        self.grid.failed_devices.push(key);
     }
 
     /// Notes since when the device has deviated, and returns whether it is to be left out for that.
@@ -128,14 +128,14 @@ impl Check<'_, '_> {
         let now = self.scope.now;
         // A reading may be ahead of the decision, as after a batch.
         let measured = twin.observed(power).unwrap_or_default();
-        let since = self.previous_us.get(twin.stable_name()).map_or(now.max(measured), |since_us| Time(*since_us));
+        let since = self.previous_us.get(&twin.key()).map_or(now.max(measured), |since_us| Time(*since_us));
         // Only a later reading is evidence.
         let is_overdue = measured.since(since) >= RESPONSE_MAX;
         let was_left_out = is_overdue && twin.ordered(order).is_none();
         if now.since(since) >= RETRY_AFTER || !(response == Some(Response::Deviates) || was_left_out) {
             return false;
         }
-        self.grid.deviating_since_us.insert(twin.stable_name().to_owned(), since.0);
+        self.grid.deviating_since_us.insert(twin.key(), since.0);
         is_overdue
     }
 }

@@ -28,7 +28,7 @@ pub(super) fn order_name<K: Kind>(scope: &Scope<'_, HotSpots>, sensor: &Sensor<'
     if let Some(finding) = &sensor.day.finding {
         return finding.order.clone();
     }
-    let name = format!("check-{:.57}", sensor.twin.stable_name().replace('/', "--"));
+    let name = format!("check-{:.57}", sensor.twin.key().to_string().replace('/', "--"));
     if is_suspect && !sensor.was_suspect { name_new_order(scope, &name) } else { name }
 }
 

@@ -145,7 +145,7 @@ pub(super) struct Comparison<'a> {
 
 /// What the inflow of a zone shows in an hour.
 pub(super) struct Zone<'a> {
-    pub(super) meter: &'a str,
+    pub(super) meter: Twin<'a, WaterGauge>,
     pub(super) is_on_map: bool,
     /// One that is not known yet.
     pub(super) burst: Option<Burst>,
@@ -178,14 +178,7 @@ pub(super) fn compare<'a>(
         let is_on_map = network.is_on_map(index);
         if is_inflow(gauge) {
             let own_hour = Hour { learns: record.learns(is_on_map, hour), ..hour };
-            comparison.zones.push(record.evaluate_zone(
-                gauge.name(),
-                is_on_map,
-                day,
-                suspicions,
-                own_hour,
-                scope.days(),
-            ));
+            comparison.zones.push(record.evaluate_zone(gauge, is_on_map, day, suspicions, own_hour, scope.days()));
         }
         if is_on_map && let Some(share) = record.irregular_share() {
             comparison.irregular_uses.push(network.effects_of_use(index, IRREGULAR_FACTOR * share));
@@ -215,7 +208,7 @@ pub(super) fn compare<'a>(
         record.drift = record.drift.and(Some(drift));
     }
     for (gauge, record) in gauges.iter().zip(&mut records) {
-        if let Some(late_hour) = record.late.as_mut().and_then(|late| late.catch_up(gauge.name(), suspicions, scope)) {
+        if let Some(late_hour) = record.late.as_mut().and_then(|late| late.catch_up(*gauge, suspicions, scope)) {
             comparison.late_hours.insert(gauge.name(), late_hour);
         }
     }
@@ -334,14 +327,14 @@ impl Record {
 
     fn evaluate_zone<'a>(
         &mut self,
-        meter: &'a str,
+        meter: Twin<'a, WaterGauge>,
         is_on_map: bool,
         day: &Day,
         suspicions: &[Suspicion],
         hour: Hour,
         days: LocalDays<'_>,
     ) -> Zone<'a> {
-        let is_followed_in = |hour| suspicions.iter().any(|one| one.meter == meter && !one.is_accepted(hour));
+        let is_followed_in = |hour| suspicions.iter().any(|one| meter.is(&one.meter) && !one.is_accepted(hour));
         let has_leak = is_followed_in(hour.number);
         self.suspected_h = if has_leak { DAY_H } else { (self.suspected_h - 1).max(0) };
         if self.night_flow.is_found() && !has_leak && is_followed_in(hour.previous) {
@@ -418,24 +411,47 @@ impl Record {
 
 #[cfg(test)]
 mod tests {
+    use kvarter_control::test_harness::Harness;
+    use kvarter_control::{Service, kinds};
+
     use super::*;
+
+    /// Evaluates nine days of an irregular zone whose night flow is too high.
+    #[derive(Message)]
+    struct IrregularZone {
+        #[prost(int64, repeated, tag = "1")]
+        counted_hours: Vec<i64>,
+    }
+
+    impl Service for IrregularZone {
+        type Kind = kinds::Leaks;
+        type Item = ();
+        const RUNS_WITH: &[&str] = Leaks::RUNS_WITH;
+
+        fn decide(&mut self, scope: &mut Scope<'_, Self>) {
+            let day = Day {
+                hours: vec![Some(10.0); 24],
+                readings: vec![Some(50.0); 24],
+                explained: vec![0.0; 24],
+                influence_variance: 0.0,
+                unobserved_variance: 0.0,
+            };
+            let mut record = Record::default();
+            record.regularity.get_or_insert_default().learn(&day);
+            record.night_flow.confirm();
+            for number in 0..9 * DAY_H {
+                let hour = Hour { number, previous: number, learns: false };
+                let zone = record.evaluate_zone(scope.all()[0], false, &day, &[], hour, LocalDays::WITHOUT_HOLIDAYS);
+                self.counted_hours.extend(zone.night_excess_m3_h.map(|_| number));
+            }
+        }
+    }
 
     #[test]
     fn the_night_flow_of_an_irregular_zone_counts_until_bursts_can_be_found() {
-        let day = Day {
-            hours: vec![Some(10.0); 24],
-            readings: vec![Some(50.0); 24],
-            explained: vec![0.0; 24],
-            influence_variance: 0.0,
-            unobserved_variance: 0.0,
-        };
-        let mut record = Record::default();
-        record.regularity.get_or_insert_default().learn(&day);
-        record.night_flow.confirm();
-        for number in 0..9 * DAY_H {
-            let hour = Hour { number, previous: number, learns: false };
-            let zone = record.evaluate_zone("east", false, &day, &[], hour, LocalDays::WITHOUT_HOLIDAYS);
-            assert_eq!(zone.night_excess_m3_h.is_some(), number <= 8 * DAY_H, "{number}");
-        }
+        let mut town = Harness::new::<IrregularZone>();
+        town.register::<WaterGauge>("east", None);
+        town.run();
+        assert_eq!(town.service::<IrregularZone>().counted_hours, Vec::from_iter(0..=8 * DAY_H));
     }
 }

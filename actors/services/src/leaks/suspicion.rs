@@ -11,7 +11,7 @@ use jiff::Timestamp;
 use kvarter_control::kinds::leaks::text;
 use kvarter_control::kinds::work_order::{DESCRIPTION, STATUS, WATER_LOSS};
 use kvarter_control::kinds::{WaterGauge, WaterPipe, WorkOrder};
-use kvarter_control::{Kind, Scope, Twin, record_name};
+use kvarter_control::{DeviceReference, Kind, Scope, Twin, record_name};
 use kvarter_conventions::time::{DAY_H, WEEK_H};
 use prost::Message;
 
@@ -44,18 +44,18 @@ pub(super) struct Suspicion {
     /// The name of its work order.
     #[prost(string, tag = "1")]
     pub(super) order: String,
-    /// That of its zone; empty if the zone has none.
-    #[prost(string, tag = "2")]
-    pub(super) meter: String,
+    /// That of its zone, if the zone has one.
+    #[prost(oneof = "DeviceReference", tags = "2")]
+    pub(super) meter: Option<DeviceReference<2>>,
     /// Local hours since 1970, as is the next: when it was found.
     #[prost(int64, tag = "3")]
     pub(super) first_hour: i64,
     /// The last one that has shown it.
     #[prost(int64, tag = "4")]
     pub(super) last_hour: i64,
-    /// Empty unless it is located.
-    #[prost(string, tag = "5")]
-    pub(super) pipe: String,
+    /// `None` unless it is located.
+    #[prost(oneof = "DeviceReference", tags = "5")]
+    pub(super) pipe: Option<DeviceReference<5>>,
     #[prost(string, tag = "6")]
     pub(super) task: String,
     #[prost(message, optional, tag = "7")]
@@ -74,18 +74,18 @@ pub(super) struct Suspicion {
     pub(super) missing_gauges: u32,
 }
 
-/// A leak that the map of the pipes shows. The texts are as in [`Suspicion`].
+/// A leak that the map of the pipes shows. The fields are as in [`Suspicion`].
 pub(super) struct Location<'a> {
-    pub(super) meter: &'a str,
-    pub(super) pipe: &'a str,
+    pub(super) meter: Option<Twin<'a, WaterGauge>>,
+    pub(super) pipe: Twin<'a, WaterPipe>,
     pub(super) task: String,
     pub(super) flow_m3_h: f64,
     pub(super) score: f64,
 }
 
 /// The hour since which a zone has a leak that a burst must add to. All lists of suspicions have the newest last.
-pub(super) fn known_since(all: &[Suspicion], meter: &str, hour: i64) -> Option<i64> {
-    let newest = all.iter().rfind(|one| one.meter == meter && !one.awaits_burst(hour))?;
+pub(super) fn known_since(all: &[Suspicion], meter: Twin<'_, WaterGauge>, hour: i64) -> Option<i64> {
+    let newest = all.iter().rfind(|one| meter.is(&one.meter) && !one.awaits_burst(hour))?;
     let first_hour = newest.burst.map_or(newest.first_hour, |burst| burst.first_hour);
     // The hours before an order was closed may have a flow that is repaired by now.
     (hour < first_hour + ABSORBED_H).then_some(newest.closed_hour.unwrap_or(first_hour))
@@ -93,10 +93,10 @@ pub(super) fn known_since(all: &[Suspicion], meter: &str, hour: i64) -> Option<i
 
 /// Takes what the inflow of a zone shows in an hour.
 pub(super) fn follow_zone(all: &mut Vec<Suspicion>, zone: &Zone<'_>, hour: i64, scope: &Scope<'_, Leaks>) {
-    let is_followed = |one: &Suspicion| one.meter == zone.meter && !one.is_accepted(hour);
+    let is_followed = |one: &Suspicion| zone.meter.is(&one.meter) && !one.is_accepted(hour);
     if let Some(burst) = zone.burst {
         let same = all.iter().rposition(is_followed).filter(|index| all[*index].awaits_burst(hour));
-        let index = same.unwrap_or_else(|| open(all, zone.meter, hour));
+        let index = same.unwrap_or_else(|| open(all, Some(zone.meter), hour));
         all[index].begin_burst(burst, scope);
     }
     let mut later = None;
@@ -106,8 +106,8 @@ pub(super) fn follow_zone(all: &mut Vec<Suspicion>, zone: &Zone<'_>, hour: i64, 
     }
     let Some(excess_m3_h) = zone.night_excess_m3_h else { return };
     let oldest = all.iter().position(is_followed).unwrap_or_else(|| {
-        let index = open(all, zone.meter, hour);
-        all[index].task = text::night_rise(zone.meter, excess_m3_h, start_of(hour + 1, scope));
+        let index = open(all, Some(zone.meter), hour);
+        all[index].task = text::night_rise(zone.meter.name(), excess_m3_h, start_of(hour + 1, scope));
         index
     });
     all[oldest].last_hour = hour;
@@ -119,8 +119,8 @@ pub(super) fn follow_zone(all: &mut Vec<Suspicion>, zone: &Zone<'_>, hour: i64, 
 
 /// Takes what the map shows in an hour. It shows one leak, whose place may move between zones.
 pub(super) fn follow_location(all: &mut Vec<Suspicion>, location: Location<'_>, hour: i64, scope: &Scope<'_, Leaks>) {
-    let in_zone = all.iter().rposition(|one| one.meter == location.meter);
-    let index = match in_zone.or_else(|| all.iter().rposition(|one| !one.pipe.is_empty())) {
+    let in_zone = all.iter().rposition(|one| location.meter.map_or(one.meter.is_none(), |meter| meter.is(&one.meter)));
+    let index = match in_zone.or_else(|| all.iter().rposition(|one| one.pipe.is_some())) {
         Some(index) => index,
         None if location.score > FOUND_SCORE => open(all, location.meter, hour),
         None => return,
@@ -135,11 +135,11 @@ pub(super) fn follow_location(all: &mut Vec<Suspicion>, location: Location<'_>, 
         suspicion.loss_m3_h = Some(location.flow_m3_h);
     }
     if hour <= suspicion.first_hour + REFINED_H {
-        location.meter.clone_into(&mut suspicion.meter);
-        location.pipe.clone_into(&mut suspicion.pipe);
+        suspicion.meter = location.meter.map(Twin::reference);
+        suspicion.pipe = Some(location.pipe.reference());
         suspicion.task = match location.meter {
-            "" => location.task,
-            meter => text::located(location.task, meter, start_of(suspicion.first_hour + 1, scope)),
+            None => location.task,
+            Some(meter) => text::located(location.task, meter.name(), start_of(suspicion.first_hour + 1, scope)),
         };
     }
 }
@@ -157,9 +157,9 @@ pub(super) fn report_end(scope: &mut Scope<'_, Leaks>, name: &str, task: &str) {
 }
 
 /// Returns its index.
-fn open(all: &mut Vec<Suspicion>, meter: &str, hour: i64) -> usize {
-    let order = record_name(&format!("leak-{hour}-{meter}"));
-    all.push(Suspicion { order, meter: meter.to_owned(), first_hour: hour, ..Suspicion::default() });
+fn open(all: &mut Vec<Suspicion>, meter: Option<Twin<'_, WaterGauge>>, hour: i64) -> usize {
+    let order = record_name(&format!("leak-{hour}-{}", meter.map_or("", Twin::name)));
+    all.push(Suspicion { order, meter: meter.map(Twin::reference), first_hour: hour, ..Suspicion::default() });
     all.len() - 1
 }
 
@@ -186,15 +186,15 @@ impl Suspicion {
 
     /// Whether its work order is open, and the pressures may be all that shows the leak.
     pub(super) fn rests_on_pressures(&self) -> bool {
-        self.closed_hour.is_none() && !self.pipe.is_empty() && self.burst.is_none()
+        self.closed_hour.is_none() && self.pipe.is_some() && self.burst.is_none()
     }
 
     /// Whether its meter, or else its pipe, was retired or has left the district, and nothing else shows the leak.
     /// No measurement can end its work order then, so a person has to.
     pub(super) fn has_lost_its_device(&self, scope: &Scope<'_, Leaks>, hour: i64) -> bool {
-        let has_pipe = scope.find::<WaterPipe>(&self.pipe).is_some();
-        let has_meter = scope.find::<WaterGauge>(&self.meter).is_some();
-        let is_seen_on_map = has_pipe && (self.meter.is_empty() || self.last_hour >= hour);
+        let has_pipe = scope.referenced::<WaterPipe, _>(&self.pipe).is_some();
+        let has_meter = scope.referenced::<WaterGauge, _>(&self.meter).is_some();
+        let is_seen_on_map = has_pipe && (self.meter.is_none() || self.last_hour >= hour);
         !has_meter && !is_seen_on_map
     }
 
@@ -217,8 +217,8 @@ impl Suspicion {
         scope: &mut Scope<'_, Leaks>,
         hour: i64,
     ) -> bool {
-        let pipe = scope.find::<WaterPipe>(&self.pipe);
-        let meter = scope.find::<WaterGauge>(&self.meter);
+        let pipe = scope.referenced::<WaterPipe, _>(&self.pipe);
+        let meter = scope.referenced::<WaterGauge, _>(&self.meter);
         let is_shown = self.last_hour >= hour;
         if is_shown {
             self.missing_gauges = comparison.missing_gauges;
@@ -268,8 +268,8 @@ impl Suspicion {
 
     fn begin_burst(&mut self, burst: Burst, scope: &Scope<'_, Leaks>) {
         self.burst = Some(burst);
-        if self.pipe.is_empty() {
-            self.task = text::burst(burst.flow_m3_h, &self.meter, start_of(burst.first_hour, scope));
+        if self.pipe.is_none() {
+            self.task = text::burst(burst.flow_m3_h, scope.name_of(&self.meter), start_of(burst.first_hour, scope));
         }
     }
 

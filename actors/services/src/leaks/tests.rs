@@ -393,7 +393,11 @@ fn the_open_work_order_of_an_earlier_version_stays_the_only_one() {
     let service = town.service::<Leaks>();
     let suspicion = service.suspicions.remove(0);
     service.first_hour = suspicion.first_hour;
-    service.device = suspicion.pipe;
+    let mut pipe = Vec::new();
+    suspicion.pipe.unwrap().encode(&mut pipe);
+    // Earlier versions stored the pipe in the field 4.
+    pipe[0] = 4 << 3 | 2;
+    service.merge(&*pipe).unwrap();
     service.task = "earlier".to_owned();
     let order = format!("leak-{}", service.first_hour);
     assert!(pass(&mut town, 1, LEAK).unwrap().starts_with("earlier"));

@@ -182,7 +182,7 @@ fn excuse(inverter: Twin<'_, Solar>, generation: &mut Generation, waiting_day: i
 fn name_order(scope: &Scope<'_, Maintenance>, inverter: Twin<'_, Solar>, generation: &mut Generation) {
     if generation.order.is_empty() || !is_open(scope, &generation.order) {
         generation.orders += 1;
-        let name = record_name(&format!("generation {} {}", inverter.stable_name(), generation.orders));
+        let name = record_name(&format!("generation {} {}", inverter.key(), generation.orders));
         generation.order = name_new_order(scope, &name);
     }
 }

@@ -60,7 +60,7 @@ impl Log {
 
     /// Does nothing if the log has this event about this subject.
     pub(super) fn write_once(&mut self, city: &mut City<'_>, entry: Entry<'_>) {
-        let id = xxh3_64([entry.event.name(), city.stable_name(entry.subject)].concat().as_bytes());
+        let id = xxh3_64(&[entry.event.name().as_bytes(), city.key_of(entry.subject).as_bytes()].concat());
         if !self.written.contains(&id) {
             self.written.push(id);
             self.write(city, entry);

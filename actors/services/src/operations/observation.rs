@@ -128,7 +128,7 @@ pub(super) fn members(record: Twin<'_, Alarm>) -> Vec<&str> {
 fn rain<'a>(city: &City<'a>, doubted: &BTreeSet<&str>) -> Vec<Observation<'a>> {
     let observe = |station: Twin<'a, Weather>| {
         Some(Observation {
-            id: xxh3_64(station.stable_full_name().as_bytes()),
+            id: xxh3_64(station.key().as_bytes()),
             fact: Fact::Rain { mm: station.precipitation()? },
             source: station.full_name(),
             place: station.place(),

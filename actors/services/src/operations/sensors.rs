@@ -51,7 +51,7 @@ impl Sensors {
         let now_s = city.input_time().seconds();
         let earlier = std::mem::take(&mut self.unchanged_since_s);
         for (name, value) in levels.chain(rains) {
-            let key = xxh3_64_with_seed(city.stable_name(name).as_bytes(), value.unwrap_or(f64::NAN).to_bits());
+            let key = xxh3_64_with_seed(city.key_of(name).as_bytes(), value.unwrap_or(f64::NAN).to_bits());
             let since_s = earlier.get(&key).copied().unwrap_or(now_s);
             self.unchanged_since_s.insert(key, since_s);
             if value.is_none() || now_s - since_s >= FROZEN_S {

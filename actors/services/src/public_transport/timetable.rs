@@ -76,7 +76,7 @@ impl TimetableCache {
             let mut timetable = Timetable::read(records);
             // Running times are learnt by the names of stops, which therefore must not change with a rename.
             for stop in timetable.patterns.iter_mut().flat_map(|pattern| &mut pattern.stops) {
-                *stop = scope.stable_name(stop).to_owned();
+                *stop = scope.key_of(stop).to_string();
             }
             self.timetable = Arc::new(timetable);
             self.sources = sources;

@@ -33,7 +33,7 @@ struct Observation {
 impl Channels {
     pub(super) fn on_reading(&mut self, reading: &Reading<'_>) {
         // 40 bits make a name of ten digits.
-        let id = xxh3_64_with_seed(reading.device.as_bytes(), reading.observed.0.cast_unsigned()) >> 24;
+        let id = xxh3_64_with_seed(reading.device().as_bytes(), reading.observed.0.cast_unsigned()) >> 24;
         if self.waiting.len() >= WAITING_MAX && !self.waiting.contains_key(&id) {
             self.has_dropped = true;
             return;

@@ -13,6 +13,9 @@ const MARK: &str = "renamed";
 /// Each device is renamed at this interval, so that renames fall into every phase of the plant.
 const STEPS_BETWEEN_RENAMES: usize = 7;
 
+/// The services that store a `DeviceReference`, which contains a present name.
+const WITH_REFERENCES: [&str; 3] = ["district_heating", "leaks", "waste"];
+
 pub(super) fn check<P: Plant>(service: &Definition) {
     let mut unchanged = Harness::of(service.clone());
     let mut unchanged_plant = P::build(&mut unchanged);
@@ -37,6 +40,8 @@ pub(super) fn check<P: Plant>(service: &Definition) {
         let differences: Vec<_> =
             unchanged_effects.lines().symmetric_difference(&renamed_effects.lines()).cloned().collect();
         assert_eq!(differences, [""; 0], "step {step}");
+        let stores_name = renamed.stored().iter().any(|part| String::from_utf8_lossy(part).contains(MARK));
+        assert!(!stores_name || WITH_REFERENCES.contains(&service.kind), "it stores a name, not a key (step {step})");
     }
 }
 

@@ -97,7 +97,7 @@ impl<'a> Bin<'a> {
         let has_recent_status = twin.observed(STATUS).is_some_and(|observed| now_s - observed.seconds() < FIRE_MAX_S);
         Self {
             twin,
-            id: xxh3_64(twin.stable_full_name().as_bytes()),
+            id: xxh3_64(twin.key().as_bytes()),
             rate,
             deviation: twin.filling_deviation().unwrap_or(DEFAULT_DEVIATION),
             is_known: known.is_some(),

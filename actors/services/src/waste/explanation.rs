@@ -35,9 +35,14 @@ impl Explanation<'_> {
                 let at_s = self.dispatcher.arrival_s(stop);
                 at_s.map_or_else(|| reason::on_tour(truck), |at_s| self.on_tour(bin, self.horizon, truck, at_s))
             } else if let Some(emptying) = planned {
-                self.on_tour(bin, emptying.plan.horizon(), last_part(&emptying.tour.truck), emptying.at_s())
+                self.on_tour(
+                    bin,
+                    emptying.plan.horizon(),
+                    last_part(scope.name_of(&emptying.tour.truck)),
+                    emptying.at_s(),
+                )
             } else {
-                self.on_no_tour(bin)
+                self.on_no_tour(scope, bin)
             };
             scope.explain(bin.twin, reason);
         }
@@ -64,7 +69,7 @@ impl Explanation<'_> {
         }
     }
 
-    fn on_no_tour(&self, bin: &Bin<'_>) -> Reason<kinds::Waste> {
+    fn on_no_tour(&self, scope: &Scope<'_, Waste>, bin: &Bin<'_>) -> Reason<kinds::Waste> {
         let rules = self.town.rules;
         let next = self.schedule.next.as_ref();
         let horizon = next.map_or(self.horizon, DayPlan::horizon);
@@ -80,8 +85,8 @@ impl Explanation<'_> {
             return reason::can_wait(bin.rate * 100.0, full_hour(bin));
         }
         let tours = next.into_iter().flat_map(|plan| &plan.tours);
-        let tours: Vec<_> =
-            tours.filter(|tour| trucks.iter().any(|truck| truck.twin.full_name() == tour.truck)).collect();
+        let could_serve = |name: &str| trucks.iter().any(|truck| truck.twin.full_name() == name);
+        let tours: Vec<_> = tours.filter(|tour| could_serve(scope.name_of(&tour.truck))).collect();
         if tours.is_empty() && !trucks.iter().any(|truck| truck.is_on_duty) {
             reason::no_shift()
         } else if !tours.is_empty() && !tours.iter().any(|tour| tour.has_time_left()) {
@@ -95,7 +100,8 @@ impl Explanation<'_> {
         let name = truck.twin.full_name();
         let crew = self.roster.crew(name);
         let driven = crew.filter(|crew| !crew.ahead.is_empty()).and_then(|crew| crew.expected());
-        let ahead = || self.schedule.tours_of(name).map(|(_, tour)| tour).filter(|tour| tour.is_ahead(self.town.now_s));
+        let ahead =
+            || self.schedule.tours_of(truck).map(|(_, tour)| tour).filter(|tour| tour.is_ahead(self.town.now_s));
         if crew.is_some_and(|crew| crew.is_held) {
             reason::held()
         } else if let Some(tour) = driven {

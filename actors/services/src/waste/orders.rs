@@ -47,7 +47,7 @@ pub(super) fn keep(scope: &mut Scope<'_, Waste>, town: &Town<'_>, on_tours: &BTr
         needed += 1;
         if room > 0 {
             room -= 1;
-            let order = name_new_order(scope, &record_name(&format!("{ORDER_PREFIX}{}", bin.twin.stable_full_name())));
+            let order = name_new_order(scope, &record_name(&format!("{ORDER_PREFIX}{}", bin.twin.key())));
             order_work(scope, &order, bin.twin, &task);
         }
     }

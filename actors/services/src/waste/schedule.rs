@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::hash::{Hash as _, Hasher};
 
 use kvarter_control::kinds::{fleet_vehicle, waste_container};
-use kvarter_control::{Scope, Unstored, stored_times};
+use kvarter_control::{DeviceReference, Scope, Unstored, stored_times};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_routing::{StopId, Tour, TourStep};
@@ -78,8 +78,8 @@ stored_times!(DayPlan { planned_s: forget });
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct PlannedTour {
-    #[prost(string, tag = "1")]
-    pub(super) truck: String,
+    #[prost(oneof = "DeviceReference", tags = "1")]
+    pub(super) truck: Option<DeviceReference<1>>,
     /// The truck is not connected, so its crew drives by this tour.
     #[prost(bool, tag = "2")]
     pub(super) is_sheet: bool,
@@ -279,14 +279,15 @@ impl Schedule {
     pub(super) fn publish(&self, scope: &mut Scope<'_, Waste>, town: &Town<'_>) {
         let emptyings = self.emptyings();
         for bin in &town.bins {
-            let cells: Vec<Value> = emptyings.get(&bin.id).into_iter().flatten().flat_map(Emptying::cells).collect();
+            let cells: Vec<Value> =
+                emptyings.get(&bin.id).into_iter().flatten().flat_map(|it| it.cells(scope)).collect();
             if !cells.is_empty() || bin.twin.planned_emptyings().is_some() {
                 scope.derive(bin.twin, waste_container::PLANNED_EMPTYINGS, &Value::Array(cells).to_string());
             }
         }
         let registered: BTreeSet<u64> = town.bins.iter().map(|bin| bin.id).collect();
         for truck in &town.trucks {
-            let tours = self.tours_of(truck.twin.full_name());
+            let tours = self.tours_of(truck);
             let cells: Vec<Value> = tours.flat_map(|(plan, tour)| tour.cells(plan, &registered)).collect();
             if !cells.is_empty() || truck.twin.planned_tours().is_some() {
                 scope.derive(truck.twin, fleet_vehicle::PLANNED_TOURS, &Value::Array(cells).to_string());
@@ -295,16 +296,16 @@ impl Schedule {
     }
 
     /// Gives the trucks of all plans their present names.
-    pub(super) fn update_names(&mut self, scope: &Scope<'_, Waste>) {
+    pub(super) fn refresh_trucks(&mut self, scope: &Scope<'_, Waste>) {
         let drafted = self.draft.0.as_mut().map(|draft| &mut draft.plan);
         for plan in self.today.iter_mut().chain(&mut self.next).chain(drafted) {
-            plan.tours.iter_mut().for_each(|tour| scope.update_name(&mut tour.truck));
+            plan.tours.iter_mut().for_each(|tour| scope.refresh(&mut tour.truck));
         }
     }
 
     /// Today's first.
-    pub(super) fn tours_of<'a>(&'a self, truck: &'a str) -> impl Iterator<Item = (&'a DayPlan, &'a PlannedTour)> {
-        self.plans().filter_map(move |plan| Some((plan, plan.tours.iter().find(|tour| tour.truck == truck)?)))
+    pub(super) fn tours_of<'a>(&'a self, truck: &'a Truck<'a>) -> impl Iterator<Item = (&'a DayPlan, &'a PlannedTour)> {
+        self.plans().filter_map(move |plan| Some((plan, plan.tours.iter().find(|tour| truck.twin.is(&tour.truck))?)))
     }
 }
 
@@ -372,19 +373,19 @@ impl Emptying<'_> {
     }
 
     /// When `bin` was emptied: by its driver's marks once there are any today, and otherwise by the plan.
-    pub(super) fn done_s(&self, bin: &Bin<'_>, roster: &Roster<'_>) -> Option<f64> {
-        let truck = &self.tour.truck;
+    pub(super) fn done_s(&self, scope: &Scope<'_, Waste>, bin: &Bin<'_>, roster: &Roster<'_>) -> Option<f64> {
+        let truck = scope.name_of(&self.tour.truck);
         if roster.phones.last_stop(truck).is_some() || roster.phones.inaccessible.contains(bin.twin.full_name()) {
-            let stop = StopId::on_sheet(bin.twin.stable_full_name(), whole(self.at_s().round()).into());
+            let stop = StopId::on_sheet(&bin.twin.key().to_string(), whole(self.at_s().round()).into());
             return roster.phones.served_s(truck, stop);
         }
         (self.at_s() <= roster.now_s).then(|| self.at_s())
     }
 
     /// Its row of `plannedEmptyings`.
-    fn cells(&self) -> [Value; 5] {
+    fn cells(&self, scope: &Scope<'_, Waste>) -> [Value; 5] {
         let unloading_s = self.stop.unloading_s.map_or(0.0, |after_s| self.tour.begin_s + f64::from(after_s));
-        let truck = json!(self.tour.truck);
+        let truck = json!(scope.name_of(&self.tour.truck));
         [seconds(self.at_s()), truck, json!(self.stop.percent), seconds(unloading_s), seconds(self.plan.planned_s)]
     }
 }
@@ -406,7 +407,7 @@ impl Draft {
         for (truck, shift) in shifts {
             let Some(vehicle) = truck.vehicle(*shift) else { continue };
             tours.push(PlannedTour {
-                truck: truck.twin.full_name().to_owned(),
+                truck: Some(truck.twin.reference()),
                 is_sheet: !truck.is_connected,
                 begin_s: vehicle.from_s,
                 shift_end_s: vehicle.until_s,

@@ -4,7 +4,7 @@ use kvarter_control::STATE_BYTES_MAX;
 use kvarter_control::kinds::fleet_vehicle::{self, ServiceStatus};
 use kvarter_control::kinds::waste_container::{FILLING_DEVIATION, FILLING_RATE, FORECAST_AT, FULL_AT, STATUS, Status};
 use kvarter_control::kinds::{RoadSegment, road_segment, tour, work_order};
-use kvarter_control::test_harness::{Harness, START, at};
+use kvarter_control::test_harness::{Harness, START, at, key};
 use kvarter_conventions::time::DAY;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 
@@ -431,7 +431,7 @@ fn the_maximum_number_of_emptyings_fits_into_the_state_and_is_reported_as_a_prob
     let mut city = city(&[]);
     for name in (0..EMPTIED_MAX).map(|number| format!("b/{number}")) {
         city.register::<WasteContainer>(&name, None);
-        city.service::<Waste>().emptied_s.insert(key(&name), 1e9);
+        city.service::<Waste>().emptied_s.insert(key(&name).checksum(), 1e9);
     }
     city.run();
     city.run();

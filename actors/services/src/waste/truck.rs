@@ -83,7 +83,7 @@ impl<'a> Truck<'a> {
     /// Adds everything on which its tour of `day` depends.
     pub(super) fn hash(&self, day: i64, hasher: &mut impl Hasher) {
         let Some(shift) = self.shift(day) else { return };
-        self.twin.stable_full_name().hash(hasher);
+        self.twin.key().hash(hasher);
         self.twin.place().map(|depot| [depot.latitude_e7, depot.longitude_e7]).hash(hasher);
         [shift.begin_s, shift.end_s, self.capacity()].map(f64::to_bits).hash(hasher);
         (self.is_connected, self.body.accepted, self.body.compartments, self.barred.len()).hash(hasher);

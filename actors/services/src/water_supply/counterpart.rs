@@ -3,6 +3,7 @@
 //! It has the level switches while the service steers the real tank, and follows the plan while the service only advises.
 //! Switches keep every error of its level as a shift in time, so it also follows the real tank through gaps in the readings.
 
+use kvarter_control::DeviceKey;
 use prost::Message;
 
 use super::Pump;
@@ -15,6 +16,7 @@ use super::tank::{Lift, Tank};
 const STEPS: u32 = 15;
 
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(super) struct Counterpart {
     #[prost(bool, tag = "1")]
     pub(super) has_switches: bool,
@@ -28,9 +30,9 @@ pub(super) struct Counterpart {
     /// The level of the real tank at the last decision, as read or estimated, percent.
     #[prost(double, optional, tag = "6")]
     pub(super) real_level: Option<f64>,
-    /// Stable names of the pumps whose switches are closed.
+    /// The pumps whose switches are closed.
     #[prost(string, repeated, tag = "7")]
-    switched_on: Vec<String>,
+    switched_on: Vec<DeviceKey>,
     /// How much more its pumps lifted than the real ones, in the period before the last decision.
     #[prost(double, tag = "8")]
     pub(super) extra_lifted_m3: f64,
@@ -55,11 +57,7 @@ impl Counterpart {
     /// It begins as the real tank is now.
     pub(super) fn beginning(has_switches: bool, pumps: &[Pump<'_>]) -> Self {
         let running = pumps.iter().filter(|pump| is_running(**pump));
-        Self {
-            has_switches,
-            switched_on: running.map(|pump| pump.stable_name().to_owned()).collect(),
-            ..Self::default()
-        }
+        Self { has_switches, switched_on: running.map(|pump| pump.key()).collect(), ..Self::default() }
     }
 
     /// Takes out what the counterparts of higher tanks have drawn beyond the real ones.
@@ -148,10 +146,10 @@ impl Counterpart {
 
     fn switch(&mut self, level: f64, pumps: &[Pump<'_>]) {
         let is_closed = |pump: &&Pump<'_>| {
-            let was_closed = self.switched_on.iter().any(|name| name == pump.stable_name());
+            let was_closed = self.switched_on.contains(&pump.key());
             Switch::of(**pump).is_some_and(|switch| level < if was_closed { switch.stop } else { switch.start })
         };
-        self.switched_on = pumps.iter().filter(is_closed).map(|pump| pump.stable_name().to_owned()).collect();
+        self.switched_on = pumps.iter().filter(is_closed).map(|pump| pump.key()).collect();
     }
 
     /// The number of its running pumps, as far as their `lifts` are known.

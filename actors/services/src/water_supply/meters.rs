@@ -1,5 +1,6 @@
 //! Notices meters of a tank's pumps that report in a wrong unit, but within the range of their attribute.
 
+use kvarter_control::DeviceKey;
 use kvarter_control::kinds::water_supply::text;
 use prost::Message;
 
@@ -15,10 +16,11 @@ const KWH_M3_MAX: f64 = 5.0;
 const RISE_SHARE_MAX: f64 = 1.3;
 
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(super) struct Meters {
-    /// Stable names of the pumps whose power was too high when they last ran.
+    /// The pumps whose power was too high when they last ran.
     #[prost(string, repeated, tag = "1")]
-    wrong_powers: Vec<String>,
+    wrong_powers: Vec<DeviceKey>,
     /// What the tank has gained, and what its pumps have lifted, in the recent periods with running pumps.
     #[prost(message, required, tag = "2")]
     risen_m3: Rate,
@@ -30,15 +32,15 @@ impl Meters {
     /// `flow_m3_h` is what the running `pumps` lift together, and above 0.
     pub(super) fn check_powers(&mut self, pumps: &[Pump<'_>], flow_m3_h: f64) {
         for pump in pumps.iter().filter(|pump| is_running(**pump)) {
-            self.wrong_powers.retain(|name| name != pump.stable_name());
+            self.wrong_powers.retain(|key| *key != pump.key());
             if pump.active_power() > Some(KWH_M3_MAX * flow_m3_h) {
-                self.wrong_powers.push(pump.stable_name().to_owned());
+                self.wrong_powers.push(pump.key());
             }
         }
     }
 
     pub(super) fn has_wrong_power(&self, pumps: &[Pump<'_>]) -> bool {
-        pumps.iter().any(|pump| self.wrong_powers.iter().any(|name| name == pump.stable_name()))
+        pumps.iter().any(|pump| self.wrong_powers.contains(&pump.key()))
     }
 
     pub(super) fn observe_rise(&mut self, risen_m3: f64, lifted_m3: f64) {

@@ -5,7 +5,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::{ElectricityPrice, electricity_price, water_pump};
-use kvarter_control::{Gain, Scope, Service as _, Time, Twin, mean, stored_times};
+use kvarter_control::{DeviceKey, Gain, Scope, Service as _, Time, Twin, mean, stored_times};
 use prost::Message;
 
 use super::{Pump, WaterSupply};
@@ -22,19 +22,20 @@ type Market<'a> = Twin<'a, ElectricityPrice>;
 
 /// The prices of a tank at its last decision, EUR/MWh.
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(super) struct Prices {
-    /// By the pump's stable name.
+    /// By the pump's key.
     #[prost(btree_map = "string, double", tag = "1")]
-    by_pump: BTreeMap<String, f64>,
+    by_pump: BTreeMap<DeviceKey, f64>,
     // The tags 2 and 4 were prices by hour, and readings without their times.
     #[prost(bool, tag = "3")]
     pub(super) is_expensive: bool,
     /// The first pump's latest price in each quarter hour of the day. A forecast stands in for one not yet seen.
     #[prost(btree_map = "int64, double", tag = "5")]
     by_quarter: BTreeMap<i64, f64>,
-    /// By the pump's stable name.
+    /// By the pump's key.
     #[prost(btree_map = "string, message", tag = "6")]
-    reported: BTreeMap<String, MarketPrice>,
+    reported: BTreeMap<DeviceKey, MarketPrice>,
 }
 
 stored_times!(Prices { reported: nested });
@@ -79,12 +80,12 @@ impl Prices {
         let reported = std::mem::take(&mut self.reported);
         self.by_pump.clear();
         for pump in pumps.iter().copied() {
-            let known = reported.get(pump.stable_name()).copied().unwrap_or_default();
+            let known = reported.get(&pump.key()).copied().unwrap_or_default();
             let latest = market_of(scope, pumps, pump).and_then(|market| known.next(market));
             let drift = latest.map_or(0.0, |latest| latest.drift);
             let price = prices_of(scope, pumps, pump).first().map(|price| price + drift);
-            self.reported.extend(latest.map(|latest| (pump.stable_name().to_owned(), latest)));
-            self.by_pump.extend(price.map(|price| (pump.stable_name().to_owned(), price)));
+            self.reported.extend(latest.map(|latest| (pump.key(), latest)));
+            self.by_pump.extend(price.map(|price| (pump.key(), price)));
         }
         let prices = prices_of_tank(scope, pumps);
         for (at, price) in quarters(scope.now).zip(prices.iter().flat_map(|price| [*price; 4])) {
@@ -102,7 +103,7 @@ impl Prices {
         pump: Pump<'_>,
         energy_kwh: f64,
     ) -> Gain {
-        let price = self.by_pump.get(pump.stable_name()).copied();
+        let price = self.by_pump.get(&pump.key()).copied();
         let Some((rise, share)) = self.change(scope, pumps, pump) else {
             return saved(scope, energy_kwh, price, self.is_expensive);
         };
@@ -133,7 +134,7 @@ impl Prices {
     /// The change of a pump's price since the last decision, and the share of the period that had the new one.
     fn change(&self, scope: &Scope<'_, WaterSupply>, pumps: &[Pump<'_>], pump: Pump<'_>) -> Option<(f64, f64)> {
         let market = market_of(scope, pumps, pump)?;
-        let rise = market.price()? - self.reported.get(pump.stable_name())?.price;
+        let rise = market.price()? - self.reported.get(&pump.key())?.price;
         let age = scope.now.since(market.observed(electricity_price::PRICE)?);
         let has_changed = rise.abs() > ROUNDING && !scope.elapsed.is_zero();
         has_changed.then(|| (rise, age.div_duration_f64(scope.elapsed).min(1.0)))

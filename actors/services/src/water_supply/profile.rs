@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 
 use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterPump, WaterTank, water_pump};
-use kvarter_control::{Scope, Twin, stored_times};
+use kvarter_control::{DeviceKey, Scope, Twin, stored_times};
 use kvarter_conventions::time::WEEK_H;
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
@@ -44,12 +44,13 @@ const SETTLING_H: f64 = 24.0;
 const SMOOTHING_H: f64 = 48.0;
 
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(super) struct Profile {
     #[prost(message, required, tag = "1")]
     setup: Setup,
-    /// By the pump's stable name.
+    /// By the pump's key.
     #[prost(btree_map = "string, message", tag = "2")]
-    powers_kw: BTreeMap<String, DailyRates>,
+    powers_kw: BTreeMap<DeviceKey, DailyRates>,
     /// As metered or rated.
     #[prost(message, required, tag = "3")]
     flow_m3_h: DailyRates,
@@ -170,7 +171,7 @@ impl Profile {
     fn learn(&mut self, pumps: &[Pump<'_>], local_hour: i64, hours: f64, is_expensive: bool) {
         for pump in pumps {
             let power_kw = pump.active_power().unwrap_or_default();
-            self.powers_kw.entry(pump.stable_name().to_owned()).or_default().observe(local_hour, power_kw, hours);
+            self.powers_kw.entry(pump.key()).or_default().observe(local_hour, power_kw, hours);
             self.expensive_today_kwh += power_kw * hours * f64::from(is_expensive);
         }
         self.flow_m3_h.observe(local_hour, pumps.iter().copied().filter_map(station::flow_m3_h).sum(), hours);
@@ -216,7 +217,7 @@ impl Profile {
 
     /// What a pump draws under the switches in a local hour of such a day.
     pub(super) fn energy_kwh(&self, pump: Pump<'_>, hour: i64) -> f64 {
-        self.powers_kw.get(pump.stable_name()).map_or(0.0, |powers_kw| powers_kw.at(hour))
+        self.powers_kw.get(&pump.key()).map_or(0.0, |powers_kw| powers_kw.at(hour))
     }
 }
 

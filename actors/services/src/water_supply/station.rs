@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use kvarter_control::kinds::{WaterTank, water_pump, water_supply};
-use kvarter_control::{Scope, Twin};
+use kvarter_control::{DeviceKey, Scope, Twin};
 
 use super::{Pump, WaterSupply};
 
@@ -13,18 +13,18 @@ const MEMORY_H: f64 = 7.0 * 24.0;
 /// A pump that runs without a break hands over once it has run this much longer than the standby pump, hours.
 const LEAD_MAX_H: f64 = 24.0;
 
-/// The recent running hours of a tank's pumps, by stable name.
-type RunningHours = BTreeMap<String, f64>;
+/// The recent running hours of a tank's pumps.
+type RunningHours = BTreeMap<DeviceKey, f64>;
 
 /// The running hours after so many more hours.
 pub(super) fn count_hours(before: &RunningHours, pumps: &[Pump<'_>], elapsed_h: f64) -> RunningHours {
     let kept = (-elapsed_h / MEMORY_H).exp();
     let hours = |pump: Pump<'_>| kept * hours_of(before, pump) + elapsed_h * f64::from(is_running(pump));
-    pumps.iter().map(|pump| (pump.stable_name().to_owned(), hours(*pump))).collect()
+    pumps.iter().map(|pump| (pump.key(), hours(*pump))).collect()
 }
 
 fn hours_of(hours: &RunningHours, pump: Pump<'_>) -> f64 {
-    hours.get(pump.stable_name()).copied().unwrap_or_default()
+    hours.get(&pump.key()).copied().unwrap_or_default()
 }
 
 fn is_on(pump: Pump<'_>) -> bool {

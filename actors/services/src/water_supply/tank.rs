@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use kvarter_control::kinds::water_supply::text;
 use kvarter_control::kinds::{WaterTank, water_pump, water_tank};
-use kvarter_control::{Time, Twin, stored_times};
+use kvarter_control::{DeviceKey, Time, Twin, stored_times};
 use kvarter_conventions::time::as_f64::HOUR_S;
 use prost::Message;
 
@@ -61,6 +61,7 @@ const EMERGENCY_FALL_PERCENT: f64 = 5.0;
 const DEFAULT_KWH_M3: f64 = 0.3;
 
 #[derive(Clone, PartialEq, Message)]
+#[prost(prost_path = "kvarter_control::keyed")]
 pub(crate) struct Tank {
     #[prost(message, required, tag = "1")]
     use_m3_h: DailyRates,
@@ -78,24 +79,24 @@ pub(crate) struct Tank {
     /// It stays so until the level changes.
     #[prost(bool, tag = "6")]
     is_frozen: bool,
-    /// By the pump's stable name: periods since it began to run without flow.
+    /// By the pump's key: periods since it began to run without flow.
     #[prost(btree_map = "string, uint32", tag = "7")]
-    periods_without_flow: BTreeMap<String, u32>,
+    periods_without_flow: BTreeMap<DeviceKey, u32>,
     /// The sum of the level's recent jumps, percent.
     #[prost(double, tag = "8")]
     offset: f64,
     /// The time of the last one, seconds since 1970.
     #[prost(double, tag = "9")]
     jumped_s: f64,
-    /// Stable names of the pumps that were silent when they should run, and have been since.
+    /// The pumps that were silent when they should run, and have been since.
     #[prost(string, repeated, tag = "10")]
-    silent_pumps: Vec<String>,
-    /// By the pump's stable name: periods in a row in which it has reported at rest, up to [`RESTING_REPORTS_MIN`].
+    silent_pumps: Vec<DeviceKey>,
+    /// By the pump's key: periods in a row in which it has reported at rest, up to [`RESTING_REPORTS_MIN`].
     #[prost(btree_map = "string, uint32", tag = "11")]
-    resting_reports: BTreeMap<String, u32>,
-    /// By the pump's stable name: its recent running hours.
+    resting_reports: BTreeMap<DeviceKey, u32>,
+    /// By the pump's key: its recent running hours.
     #[prost(btree_map = "string, double", tag = "12")]
-    pub(super) running_hours: BTreeMap<String, f64>,
+    pub(super) running_hours: BTreeMap<DeviceKey, f64>,
     #[prost(message, optional, tag = "13")]
     pub(super) counterpart: Option<Counterpart>,
     /// The highest level of the present emergency, percent.
@@ -281,11 +282,11 @@ impl Tank {
     }
 
     pub(super) fn lifts_nothing(&self, pump: Pump<'_>) -> bool {
-        self.periods_without_flow.get(pump.stable_name()).is_some_and(|periods| *periods >= PERIODS_WITHOUT_FLOW)
+        self.periods_without_flow.get(&pump.key()).is_some_and(|periods| *periods >= PERIODS_WITHOUT_FLOW)
     }
 
     pub(super) fn is_silent(&self, pump: Pump<'_>) -> bool {
-        self.silent_pumps.iter().any(|name| name == pump.stable_name())
+        self.silent_pumps.contains(&pump.key())
     }
 
     /// A pump at rest may report only on change, so its silence counts once it should run. Without a flow meter, it
@@ -301,19 +302,19 @@ impl Tank {
             let should_run = is_running(**pump) || order == Some(true) || self.is_silent(**pump);
             should_run && pump.observed(water_pump::FLOW).is_some_and(|observed| now.since(observed) > FLOW_AGE_MAX)
         };
-        self.silent_pumps = pumps.iter().filter(is_silent).map(|pump| pump.stable_name().to_owned()).collect();
+        self.silent_pumps = pumps.iter().filter(is_silent).map(|pump| pump.key()).collect();
         let count = |pump: &Pump<'_>| {
-            let known = self.resting_reports.get(pump.stable_name()).copied().unwrap_or_default();
+            let known = self.resting_reports.get(&pump.key()).copied().unwrap_or_default();
             let has_reported = !is_running(*pump) && has_recent_flow(*pump, now);
             let counts = has_reported || known == RESTING_REPORTS_MIN;
-            counts.then(|| (pump.stable_name().to_owned(), RESTING_REPORTS_MIN.min(known + 1)))
+            counts.then(|| (pump.key(), RESTING_REPORTS_MIN.min(known + 1)))
         };
         self.resting_reports = pumps.iter().filter_map(count).collect();
     }
 
     /// Whether a pump that used to report at rest no longer does.
     pub(super) fn has_stopped_reporting(&self, pump: Pump<'_>, now: Time) -> bool {
-        self.resting_reports.get(pump.stable_name()) == Some(&RESTING_REPORTS_MIN) && !has_recent_flow(pump, now)
+        self.resting_reports.get(&pump.key()) == Some(&RESTING_REPORTS_MIN) && !has_recent_flow(pump, now)
     }
 
     /// Counts the periods in which pumps run without flow. After a pump that lifts water, that is a booster, unless
@@ -326,9 +327,9 @@ impl Tank {
                 |other: Pump<'_>| has_flow(other) || (is_running(other) && station::flow_m3_h(other).is_none());
             let may_be_booster = pumps[..index].iter().any(|other| may_lift(*other) && !take_turns(*other, pump));
             let is_suspect = is_running(pump) && station::flow_m3_h(pump).is_some() && !is_full && !may_be_booster;
-            let periods = self.periods_without_flow.get(pump.stable_name()).map_or(1, |periods| periods + 1);
+            let periods = self.periods_without_flow.get(&pump.key()).map_or(1, |periods| periods + 1);
             if !has_flow(pump) && (is_suspect || self.lifts_nothing(pump)) && periods <= RETRY_PERIODS {
-                counts.insert(pump.stable_name().to_owned(), periods);
+                counts.insert(pump.key(), periods);
             }
         }
         self.periods_without_flow = counts;
@@ -410,7 +411,7 @@ impl Tank {
     fn add_to_balance(&mut self, pumps: &[Pump<'_>], local_hour: DayHour, hours: f64) {
         let is_unmetered = |pump: &Pump<'_>| station::flow_m3_h(*pump).is_none() && pump.running() != Some(false);
         let has_suspect =
-            pumps.iter().any(|pump| is_running(*pump) && self.periods_without_flow.contains_key(pump.stable_name()));
+            pumps.iter().any(|pump| is_running(*pump) && self.periods_without_flow.contains_key(&pump.key()));
         self.balance.hours += hours;
         self.balance.pumped_m3 += Lift::of(pumps).flow_m3_h * hours;
         self.balance.used_m3 += self.use_m3_h.expected_in(local_hour) * hours;

@@ -4,7 +4,8 @@
 //! record knows neither pumps, tanks nor the map. It is used once it has learnt for eight days, and is dropped after six
 //! days without a late reading. So a live meter that delivers a backlog once is still evaluated as a live one.
 
-use kvarter_control::{Scope, Time};
+use kvarter_control::kinds::WaterGauge;
+use kvarter_control::{Scope, Time, Twin};
 use kvarter_conventions::time::HOUR_US;
 use prost::Message;
 
@@ -63,7 +64,7 @@ impl Late {
     /// hour, unless the record is still learning.
     pub(super) fn catch_up(
         &mut self,
-        meter: &str,
+        meter: Twin<'_, WaterGauge>,
         suspicions: &mut Vec<Suspicion>,
         scope: &Scope<'_, Leaks>,
     ) -> Option<i64> {
