@@ -45,7 +45,6 @@ use kvarter_control::{Forecast, Quality, Role, Time};
 
 use crate::runtime::shard::ShardContext;
 use crate::twins::state::desired_values::DesiredValue;
-use crate::version::SERVICE_TIMES_VERSION;
 use crate::{Attribute, Catalog, Priority, ShardState};
 
 pub(crate) use city_actor::CityActor;
@@ -79,10 +78,6 @@ impl<'a> ServiceContext<'a> {
         forecast: &'a Forecast,
         confirmed: Time,
     ) -> Self {
-        static UTC: TimeZone = TimeZone::UTC;
-        // Use UTC until all nodes support time zones, because an older node that leads the shard next would interpret
-        // all hours as UTC.
-        let time_zone = if catalog.knows(SERVICE_TIMES_VERSION) { time_zone } else { &UTC };
         Self { state, catalog, time_zone, forecast, confirmed }
     }
 }

@@ -201,8 +201,7 @@ fn play(hosts: &mut Hosts<'_>, nemesis: &mut Nemesis) -> Result<Replicas, String
         Evidence::of(&ctx.history.lock()).is_enough_since(&before)
     })?;
     hosts.until(LOAD_TIME, "too few lamps were moved", |ctx| {
-        let can_move = ctx.node(1).city.as_ref().is_some_and(movers::can_move);
-        !can_move || ctx.history.lock().moves.count() >= moves_before + MOVES_MIN
+        ctx.history.lock().moves.count() >= moves_before + MOVES_MIN
     })?;
     ctx.enter(Phase::Quiet);
     hosts.until(QUIET_MAX, "the city is not quiet, or its replicas differ", is_quiet)?;

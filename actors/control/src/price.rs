@@ -31,7 +31,7 @@ impl DistrictPrice {
 
     /// For the district of the twin `beside`, which is given as `{district}/{device}`.
     pub fn of(twins: &dyn Twins, beside: &str) -> Self {
-        // The setting exists from cluster version 12 on.
+        // The stored kind lacks the setting if the town has a kind or an attribute of its own in its place.
         if twins.role(District::NAME, ELECTRICITY_PRICE.key.name).is_none() {
             return Self::before_setting(twins).map_or(Self::Absent, Self::Settled);
         }

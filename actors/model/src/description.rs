@@ -4,8 +4,7 @@ use std::collections::BTreeMap;
 
 use kvarter_conventions::Point;
 
-use crate::version::COPIED_LABELS_VERSION;
-use crate::{Catalog, message};
+use crate::message;
 
 /// Devices of a district at most, unless the settings say otherwise.
 pub const DISTRICT_DEVICES_DEFAULT: u32 = 20_000;
@@ -28,12 +27,7 @@ impl LabelLimits {
     pub const CHOSEN: Self = Self { count_max: LABELS_MAX, key_bytes_max: LABEL_KEY_BYTES_MAX };
     /// For alarms and bulk commands. They copy the labels of their devices with the prefix `of_`, and add
     /// `about_district` and `about_kind`.
-    const COPIED: Self = Self { count_max: LABELS_MAX + 2, key_bytes_max: LABEL_KEY_BYTES_MAX + "of_".len() };
-
-    /// The limits that every node of the cluster accepts for copied labels.
-    pub fn of_copies(catalog: &Catalog) -> Self {
-        if catalog.knows(COPIED_LABELS_VERSION) { Self::COPIED } else { Self::CHOSEN }
-    }
+    pub const COPIED: Self = Self { count_max: LABELS_MAX + 2, key_bytes_max: LABEL_KEY_BYTES_MAX + "of_".len() };
 
     /// Removes the labels that exceed the limits. That gives nobody access, since a scope can only require labels.
     pub fn fit(self, labels: BTreeMap<String, String>) -> BTreeMap<String, String> {

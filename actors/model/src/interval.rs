@@ -12,7 +12,6 @@ use kvarter_conventions::time::as_u32::DAY_S;
 use kvarter_conventions::time::{HOUR_US, SECOND_US};
 
 use crate::kind::{AlarmRule, Trigger};
-use crate::version::{INTERVALS_VERSION, SILENT_HOURS_VERSION};
 use crate::{Attribute, AttributeNumber, Catalog, Class, Input, Kind};
 
 /// The longest interval or delay that can be set, seconds: that of a meter that is read monthly.
@@ -109,11 +108,11 @@ enum PlantRule {
 
 impl PlantRule {
     /// Classifies a kind before the services' inputs are considered.
-    fn of(kind: &Kind, shortest_s: Option<u32>, catalog: &Catalog) -> Self {
+    fn of(kind: &Kind, shortest_s: Option<u32>) -> Self {
         if LEVEL_GAUGES.contains(&kind.name.as_str()) {
             return Self::All;
         }
-        if kind.name == kinds::Building::NAME && catalog.knows(SILENT_HOURS_VERSION) {
+        if kind.name == kinds::Building::NAME {
             // The fastest attribute of a building is the power of its heat pump.
             let of_plant = kind.attributes.iter().filter(|it| it.writable || Some(it.interval_s) == shortest_s);
             return Self::Reporting(of_plant.filter(|it| kind.is_sign_of_life(it)).map(|it| it.number).collect());
@@ -215,8 +214,8 @@ impl SilenceRules {
             floor_area: floor_area.map(|attribute| attribute.number),
             shortest_s: shortest_s.unwrap_or(0),
             intervals,
-            plants: PlantRule::of(kind, shortest_s, catalog),
-            may_learn: is_regular && !has_own_time && catalog.knows(INTERVALS_VERSION),
+            plants: PlantRule::of(kind, shortest_s),
+            may_learn: is_regular && !has_own_time,
             is_always_steering_input: NEVER_LEARNT.contains(&kind.name.as_str()),
             readers: Vec::new(),
         };
@@ -233,8 +232,7 @@ impl SilenceRules {
             }
             self.is_always_steering_input |= is_built_in && input.required;
             if input.follows_within_s > 0 {
-                let is_optional =
-                    OPTIONALLY_STEERED.contains(&kind.name.as_str()) && catalog.knows(SILENT_HOURS_VERSION);
+                let is_optional = OPTIONALLY_STEERED.contains(&kind.name.as_str());
                 if is_built_in && !is_optional {
                     self.plants = PlantRule::All;
                 } else if let PlantRule::BesideService { setters, .. } = &mut self.plants {

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use kvarter_control::{Class, Value};
 use kvarter_conventions::district_of_short;
-use kvarter_model::version::TOWN_SETTINGS_VERSION;
 use kvarter_model::{Attribute, CITY, Catalog, Kind, TITLE_BYTES_MAX, ValueType};
 use serde::Deserialize as _;
 
@@ -51,10 +50,6 @@ impl Schedule {
         check_count("when", document.when.len(), CONDITIONS_MAX)?;
         let kind = kind(&document.kind, catalog)?;
         let times = Times::read(&document, catalog.calendar())?;
-        // Earlier releases cannot read a schedule that leaves its country to the town's calendar.
-        if !catalog.knows(TOWN_SETTINGS_VERSION) {
-            Times::require_country(&document)?;
-        }
         for (index, text) in document.when.iter().enumerate() {
             Condition::split(text).map_err(|form| Mistake::Malformed.of(format!("when[{index}]"), text, form))?;
         }

@@ -76,7 +76,6 @@ pub(crate) struct Scan<'a> {
     state: &'a ShardState,
     now: Timestamp,
     kinds: RulesByKind<'a>,
-    label_limits: LabelLimits,
     conditions: Vec<Condition>,
     gateways: Gateways<'a>,
     references: BrokenReferences,
@@ -130,7 +129,6 @@ impl<'a> Scan<'a> {
             state,
             now,
             kinds: used.map(|kind| (&*kind.name, KindRules::new(kind, catalog))).collect(),
-            label_limits: LabelLimits::of_copies(catalog),
             conditions: Vec::new(),
             gateways: Gateways::new(state, now),
             references: BrokenReferences::default(),
@@ -313,13 +311,13 @@ impl<'a> Scan<'a> {
         message::ConditionsRead { conditions, absences, omitted, outdated, leaving, sources, place }
     }
 
-    /// Removes the labels of an alarm condition that the twin which caused it does not have. During an upgrade, it also
-    /// removes those that an older node would refuse.
+    /// Removes the labels of an alarm condition that the twin which caused it does not have, and those beyond the
+    /// limits.
     fn finish_labels(&self, condition: &mut Condition) {
         if let Some(cause) = self.state.device_named(&condition.cause) {
             condition.share_labels(cause);
         }
-        condition.labels = self.label_limits.fit(std::mem::take(&mut condition.labels));
+        condition.labels = LabelLimits::COPIED.fit(std::mem::take(&mut condition.labels));
     }
 
     /// The time against which a twin's silence is measured: its gateway's clock if it has ever reported, otherwise the

@@ -35,7 +35,6 @@ use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ListedTwins, SendBatch, settings_hash, step};
 use crate::twins::state::desired_values::DesiredValue;
-use crate::version::{DELIVERIES_VERSION, PROBLEMS_VERSION, RECORDS_VERSION};
 use crate::{CITY, Catalog};
 
 /// Delay before the service runs for the first time. It is not a full period, so that a new cluster soon shows results.
@@ -143,9 +142,6 @@ impl Running {
     /// computations that it does between decisions.
     async fn turn(&mut self) -> std::io::Result<()> {
         self.wait().await;
-        if self.ctx.city.cluster.meta().version() < RECORDS_VERSION {
-            return Ok(());
-        }
         let is_needed = self.stored.is_some() || self.failing_since.is_some();
         let span = if is_needed { step::start_span(&self.name) } else { Span::default() };
         match span.around(self.run(&Arc::clone(&self.ctx.city))).await {
@@ -211,7 +207,7 @@ impl Running {
         self.warnings.note(&self.name, Topic::Failure, cause);
         let Some(home) = self.home() else { return };
         let has_twin = self.has_twin().await.unwrap_or(false);
-        if (is_own || has_twin) && self.ctx.city.cluster.meta().version() >= PROBLEMS_VERSION {
+        if is_own || has_twin {
             // If this call fails too, the cause is still in the log, and the next run reports it again.
             drop(call(&self.ctx.city, home, failure_report(&self.name, self.service.kind, cause)).await);
         }
@@ -298,9 +294,6 @@ impl Running {
         if stored.cursor.is_none() || stored.cursor != self.stored {
             self.memory = CityMemory::restore(&self.service, &stored.state, self.ctx.now());
         }
-        if !self.memory.claim(self.ctx.handle.id()) {
-            return Ok(());
-        }
         if let Some((findings, alarms)) = findings.zip(self.memory.controller.service().downcast_mut::<Alarms>()) {
             alarms.findings.0 = findings;
         }
@@ -327,8 +320,7 @@ impl Running {
         let cursor = Some(message::LogPosition { index, ordinal: 0 });
         let delivery = message::StepService { name, cursor, ..elsewhere };
         let is_empty = delivery.wishes.is_empty() && delivery.releases.is_empty();
-        let is_fenced = city.cluster.meta().version() >= DELIVERIES_VERSION;
-        let is_stored = !is_empty && is_fenced && mode == Mode::Automatic;
+        let is_stored = !is_empty && mode == Mode::Automatic;
         self.memory.delivery = is_stored.then(|| message::StepService {
             derived: Vec::new(),
             doubted: Vec::new(),

@@ -13,16 +13,12 @@ use crate::message::{self, Failure, FailureReason, LogPosition, shard_reply::Rep
 use crate::runtime::city::{CallContext, Inner};
 use crate::service::ListedTwins;
 use crate::twins::decide::STEP_PARTS_MAX;
-use crate::version::DELIVERIES_VERSION;
 use crate::{Bearers, CITY, Catalog, City, Criticality, Priority};
 
 /// Maximum staleness of listed twins. Allowing some staleness lets any replica answer.
 pub(super) const STALENESS_MAX_MS: u32 = 10_000;
 
 const CALL_MAX: Duration = Duration::from_secs(5);
-
-/// Maximum number of concurrent requests to one shard when desired values are sent one by one.
-const PATCHES_MAX: usize = 32;
 
 /// Maximum number of twins that one request reads by name. Even at their largest, this many fit into the answer.
 const NAMES_PER_CALL: usize = 250;
@@ -177,10 +173,9 @@ pub(super) async fn deliver(city: &Inner, delivery: &message::StepService) -> Op
         let Some(shard) = shard_of(&doubted.name) else { continue };
         part_with_capacity(by_shard.entry(shard).or_default(), delivery).doubted.push(doubted.clone());
     }
-    let is_fenced = meta.version() >= DELIVERIES_VERSION;
     let deliveries = by_shard.into_iter().map(async |(shard, parts)| {
         for part in parts {
-            if is_fenced { deliver_part(city, shard, part).await? } else { patch_each(city, shard, part).await? }
+            deliver_part(city, shard, part).await?;
         }
         Ok(())
     });
@@ -217,23 +212,6 @@ async fn deliver_part(city: &Inner, shard: ShardId, part: message::StepService) 
     };
     let mut failures = taken.refused.into_iter().filter_map(|part| part.failure);
     failures.find(is_lasting_refusal).map_or(Ok(()), |failure| Err(failure.message))
-}
-
-/// Sends desired values one by one. This is the fallback for clusters with older releases, which cannot receive a
-/// service's values in batches.
-async fn patch_each(city: &Inner, shard: ShardId, part: message::StepService) -> Result<(), String> {
-    let set = async |patch: message::PatchDesired| {
-        let name = patch.name.clone();
-        let patch =
-            message::PatchDesired { priority: Priority::Service.to_message(), holder: part.name.clone(), ..patch };
-        let failure = call(city, shard, Request::PatchDesired(patch)).await.err().filter(is_lasting_refusal)?;
-        Some(format!("{name}: {}", failure.message))
-    };
-    let mut reasons = Vec::new();
-    for patches in [part.wishes.as_slice(), &part.releases].concat().chunks(PATCHES_MAX) {
-        reasons.extend(join_all(patches.iter().cloned().map(&set)).await.into_iter().flatten());
-    }
-    reasons.into_iter().min().map_or(Ok(()), Err)
 }
 
 /// Whether a refusal should be reported. `NOT_FOUND` is not, since the twin may have been retired after it was listed.

@@ -29,14 +29,10 @@ struct StoredCityService {
     positions: BTreeMap<u32, u64>,
     #[prost(message, required, tag = "3")]
     problems: Problems,
-    /// The desired values of the last decision, if they may have to be sent to the shards again. Stored since cluster
-    /// version 9.
+    /// The desired values of the last decision, if they may have to be sent to the shards again.
     #[prost(message, optional, tag = "4")]
     delivery: Option<message::StepService>,
-    /// Whether the service has ever run on a shard other than shard 1, where all city-wide services ran originally.
-    /// Stored since cluster version 10.
-    #[prost(bool, tag = "5")]
-    has_moved: bool,
+    // Releases up to 0.3.0 use the tag 5.
 }
 
 pub(crate) struct CityMemory {
@@ -47,8 +43,6 @@ pub(crate) struct CityMemory {
     /// The desired values that the last decision set for devices in other districts. They are kept for sending again
     /// until their shards are known to have received them.
     pub(super) delivery: Option<message::StepService>,
-    /// Whether the service has ever run on a shard other than shard 1, where all city-wide services ran originally.
-    has_moved: bool,
 }
 
 impl CityMemory {
@@ -60,14 +54,12 @@ impl CityMemory {
             positions: BTreeMap::new(),
             problems: Problems::default(),
             delivery: None,
-            has_moved: false,
         };
         let restored = StoredCityService::decode(state).and_then(|stored| {
             memory.positions = stored.positions;
             memory.problems = stored.problems;
             memory.problems.correct_times(now);
             memory.delivery = stored.delivery;
-            memory.has_moved = stored.has_moved;
             memory.controller.restore(&stored.service)
         });
         if let Err(error) = restored {
@@ -84,20 +76,11 @@ impl CityMemory {
             positions: self.positions.clone(),
             problems: self.problems.clone(),
             delivery: self.delivery.clone(),
-            has_moved: self.has_moved,
         };
         if stored.encoded_len() > STATE_BYTES_MAX {
             stored.delivery = None;
         }
         stored.encode_to_vec()
-    }
-
-    /// Returns whether the leader of `shard` may run this city-wide service. An upgrade moves some services away from
-    /// shard 1. Once the service has run elsewhere, shard 1 may not run it again, even if its leader has not yet seen
-    /// the upgrade.
-    pub(super) fn claim(&mut self, shard: ShardId) -> bool {
-        self.has_moved |= shard != FIRST_SHARD;
-        shard != FIRST_SHARD || !self.has_moved
     }
 
     /// Takes the desired values that may have to be sent to the shards again, unless they are too old.
@@ -181,18 +164,9 @@ mod tests {
     const OF_VERSION_9: &[u8] = &[0x0a, 0, 0x12, 4, 0x08, 2, 0x10, 7, 0x1a, 0];
 
     #[test]
-    fn a_service_moves_with_its_old_state_and_takes_no_further_step_on_the_first_shard() {
-        let restore = |state: &[u8]| CityMemory::restore(&Definition::of::<Alarms>(), state, Timestamp(0));
-        let mut before = restore(OF_VERSION_9);
-        assert!(before.claim(FIRST_SHARD));
-        assert!(before.encode().ends_with(&OF_VERSION_9[2..]), "older programs get no new field");
-
-        let mut moved = restore(OF_VERSION_9);
-        assert!(moved.claim(ShardId(3)));
-        let mut after = restore(&moved.encode());
-        assert_eq!(after.positions, BTreeMap::from([(2, 7)]));
-        assert_eq!(after.problems.text(Timestamp(0)), "");
-        assert!(!after.claim(FIRST_SHARD));
-        assert!(after.claim(ShardId(3)));
+    fn a_state_of_cluster_version_9_is_restored() {
+        let memory = CityMemory::restore(&Definition::of::<Alarms>(), OF_VERSION_9, Timestamp(0));
+        assert_eq!(memory.positions, BTreeMap::from([(2, 7)]));
+        assert_eq!(memory.problems.text(Timestamp(0)), "");
     }
 }

@@ -26,7 +26,6 @@ use crate::service::problems::{failure_cause, failure_report, is_lasting, panic_
 use crate::service::router::Batch;
 use crate::service::warnings::{Topic, Warnings};
 use crate::service::{ServiceContext, step, with_context};
-use crate::version::PROBLEMS_VERSION;
 
 /// Pause before a step is submitted again to an overloaded shard.
 const CROWDED_PAUSE: Duration = Duration::from_millis(500);
@@ -166,11 +165,9 @@ impl Running {
     async fn report_failure(&mut self, cause: &str) -> Result<(), String> {
         let Assignment { ctx, inbox, definition, name, .. } = &self.assignment;
         self.warnings.note(name, Topic::Failure, cause);
-        if ctx.city.cluster.meta().version() >= PROBLEMS_VERSION {
-            // If the shard refuses this failure report, that is ignored. It only happens if the service cannot have a
-            // twin, and the failure is already logged above.
-            commit(inbox, &ShardRequest::new(ctx.handle.id(), failure_report(name, definition.kind, cause))).await?;
-        }
+        // If the shard refuses this failure report, that is ignored. It only happens if the service cannot have a
+        // twin, and the failure is already logged above.
+        commit(inbox, &ShardRequest::new(ctx.handle.id(), failure_report(name, definition.kind, cause))).await?;
         Ok(())
     }
 }

@@ -12,12 +12,10 @@ use crate::twins::setting;
 use crate::{AttributeNumber, Priority};
 
 /// A shard whose bin `a/bin` has filled by 5 % a day for two weeks.
-fn shard_with_bin(has_ids: bool) -> TestShard {
+fn shard_with_bin() -> TestShard {
     let forecast = kvarter_services::all().into_iter().find(|service| service.kind == "bin_forecast").unwrap();
     let mut shard = TestShard::of(forecast);
-    if has_ids {
-        shard.assign_ids();
-    }
+    shard.assign_ids();
     shard.register("bin", "waste_container");
     for quarter in 0..56 {
         report(&mut shard, "bin", f64::from(quarter) * 0.0125);
@@ -39,7 +37,7 @@ fn has_learnt(shard: &TestShard, bin: &str) -> bool {
 
 #[test]
 fn a_renamed_bin_keeps_its_rate() {
-    let mut shard = shard_with_bin(true);
+    let mut shard = shard_with_bin();
     shard.move_device("a/bin", "a/square");
     report(&mut shard, "square", 0.7);
     assert!(has_learnt(&shard, "a/square"));
@@ -48,7 +46,7 @@ fn a_renamed_bin_keeps_its_rate() {
 #[test]
 fn a_moved_bin_brings_its_rate_to_a_running_service_and_to_a_new_one() {
     for has_other_bin in [true, false] {
-        let mut shard = shard_with_bin(true);
+        let mut shard = shard_with_bin();
         if has_other_bin {
             shard.register("other", "waste_container");
         }
@@ -90,14 +88,6 @@ fn only_a_watched_meter_has_an_item_and_it_moves_with_the_meter() {
     assert!(!has_item(&shard, "a/unusual-use", "a/home"));
     shard.move_device("a/school", "b/school");
     assert!(has_item(&shard, "b/unusual-use", "b/school"));
-}
-
-#[test]
-fn nothing_of_a_service_moves_before_devices_have_ids() {
-    let mut shard = shard_with_bin(false);
-    shard.ask(samples::moving("a/bin", "b/bin"));
-    let copy = shard.state.departure("a/bin").unwrap().copy.as_ref().unwrap();
-    assert!(copy.items.is_empty() && !copy.former_names[0].had_id);
 }
 
 #[test]

@@ -1,12 +1,11 @@
 //! Determines which shard's leader runs each city-wide service. Pure.
 //!
-//! All nodes must agree on the placement, even during an upgrade. So it depends only on the service's kind, the number
-//! of shards and the cluster version, and a change of [`MOVED`] needs a new cluster version.
+//! All nodes must agree on the placement, even during an upgrade. So it depends only on the service's kind and the
+//! number of shards, and a change of [`MOVED`] needs a new cluster version.
 
 use kvarter_cluster::ShardId;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{ChargingBudget, CityFigures, Fleet, Ideas, OpenData, Operations, Waste};
-use kvarter_model::version::SPREAD_VERSION;
 
 /// The shard that every cluster has. It runs the feed reader for city-wide services, and all such services that are not
 /// in [`MOVED`].
@@ -21,10 +20,7 @@ const MOVED: [&str; 7] =
     [Waste::NAME, Fleet::NAME, CityFigures::NAME, OpenData::NAME, Operations::NAME, ChargingBudget::NAME, Ideas::NAME];
 
 /// Returns the shard whose leader runs the service `kind`. `shards` must be all shards of the cluster, in order.
-pub(crate) fn shard_of_service(kind: &str, version: u32, shards: impl Iterator<Item = ShardId> + Clone) -> ShardId {
-    if version < SPREAD_VERSION {
-        return FIRST_SHARD;
-    }
+pub(crate) fn shard_of_service(kind: &str, shards: impl Iterator<Item = ShardId> + Clone) -> ShardId {
     let Some(index) = MOVED.iter().position(|moved| *moved == kind) else { return FIRST_SHARD };
     shards.cycle().nth(index + 1).unwrap_or(FIRST_SHARD)
 }
@@ -33,23 +29,22 @@ pub(crate) fn shard_of_service(kind: &str, version: u32, shards: impl Iterator<I
 mod tests {
     use super::*;
 
-    fn placed(version: u32, shards: u32) -> [u32; 8] {
+    fn placed(shards: u32) -> [u32; 8] {
         let kinds = ["waste", "fleet", "city_figures", "open_data", "operations", "charging_budget", "ideas", "alarms"];
-        kinds.map(|kind| shard_of_service(kind, version, (1..=shards).map(ShardId)).0)
+        kinds.map(|kind| shard_of_service(kind, (1..=shards).map(ShardId)).0)
     }
 
     #[test]
-    fn the_placement_of_each_cluster_version_never_changes() {
-        assert_eq!(placed(9, 27), [1; 8]);
-        assert_eq!(placed(10, 1), [1; 8]);
-        assert_eq!(placed(10, 3), [2, 3, 1, 2, 3, 1, 2, 1]);
-        assert_eq!(placed(10, 27), [2, 3, 4, 5, 6, 7, 8, 1]);
+    fn the_placement_never_changes() {
+        assert_eq!(placed(1), [1; 8]);
+        assert_eq!(placed(3), [2, 3, 1, 2, 3, 1, 2, 1]);
+        assert_eq!(placed(27), [2, 3, 4, 5, 6, 7, 8, 1]);
     }
 
     #[test]
     fn services_that_process_readings_stay_with_their_reader() {
         for service in kvarter_services::all().iter().filter(|service| !service.reads.is_empty()) {
-            assert_eq!(shard_of_service(service.kind, u32::MAX, (1..=27).map(ShardId)), FIRST_SHARD);
+            assert_eq!(shard_of_service(service.kind, (1..=27).map(ShardId)), FIRST_SHARD);
         }
     }
 }

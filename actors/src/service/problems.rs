@@ -21,10 +21,6 @@ use crate::{ActorState, ActorStatus, Catalog, ShardState, TwinRef};
 
 const FAILED: &str = "service_failed";
 
-/// Before cluster version 11, there was no failure counter. A failing service was recognised by this prefix in its
-/// attribute `problem`.
-const OLD_FAILURE_MARK: &str = "its steps fail: ";
-
 /// Delay before the alarm that a service which runs outside the cluster has gone silent. After a cluster outage, such a
 /// service needs a few seconds to commit again.
 const SILENCE_DELAY_S: u32 = 15;
@@ -138,7 +134,7 @@ pub(crate) fn conditions(
         |rule: &str, severity: &str, text: &str| message::Condition::with_numbers(rule, severity, twin.name(), text);
     let program = twin.state.service(twin.name()).map(|record| &record.program);
     let problem = reported(kind.problem_attribute()).map(|text| {
-        if program.is_some_and(|program| program.failures > 0) || text.starts_with(OLD_FAILURE_MARK) {
+        if program.is_some_and(|program| program.failures > 0) {
             condition(FAILED, "high", text)
         } else {
             condition("service_problem", "medium", text)

@@ -2,12 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_control::{BASELINE, Change, Decisions, DesiredChange, NewRecord, Twins, Value};
+use kvarter_control::{Change, Decisions, DesiredChange, NewRecord, Twins, Value};
 use kvarter_trace::{Span, SpanKind};
 
 use crate::message::{self, PatchDesired};
 use crate::twins::decide::accept_desired;
-use crate::version::{BASELINE_VERSION, DOUBTS_VERSION};
 use crate::{Catalog, Kind};
 
 /// Begins the trace of a step of `{district}/{service}`, if the sampler chooses it.
@@ -21,17 +20,6 @@ pub(super) fn start_span(service: &str) -> Span {
 /// the older release. `name` is that of the service's twin.
 pub(super) fn fit_to_catalog(decisions: &mut Decisions, name: &str, service: &Kind, catalog: &Catalog) {
     decisions.metrics.retain(|metric, _| service.attribute_named(metric).is_some());
-    if !catalog.knows(BASELINE_VERSION) {
-        decisions.metrics.remove(BASELINE);
-    }
-    if !catalog.knows(DOUBTS_VERSION) {
-        // Older programs would neither make these values good again nor plan with them, so they are stored as good.
-        for (twin, values) in std::mem::take(&mut decisions.doubted) {
-            if twin != name {
-                decisions.derived.entry(twin).or_default().extend(values);
-            }
-        }
-    }
     if let Some(metrics) = decisions.doubted.get_mut(name) {
         metrics.retain(|(metric, _)| service.attribute_named(metric).is_some());
     }
@@ -112,30 +100,6 @@ pub(super) fn named(name: &str, value: &Value) -> message::NamedValue {
 mod tests {
     use super::*;
     use crate::service::ListedTwins;
-
-    #[test]
-    fn a_service_reports_its_baseline_only_once_every_leader_accepts_that() {
-        for (version, expected) in [(9, vec!["gain"]), (10, vec![BASELINE, "gain"])] {
-            let catalog = Catalog::built_in().at(version, 0);
-            let metrics = [(BASELINE, Value::from("fixed rounds")), ("gain", Value::Number(1.0))].into();
-            let mut decisions = Decisions { metrics, ..Decisions::default() };
-            fit_to_catalog(&mut decisions, "city/waste", catalog.kind("waste").expect("it is built in"), &catalog);
-            assert_eq!(decisions.metrics.into_keys().collect::<Vec<_>>(), expected);
-        }
-    }
-
-    #[test]
-    fn doubted_values_are_stored_as_good_until_every_leader_knows_them() {
-        for (version, expected) in [(11, (1, 0)), (12, (0, 2))] {
-            let catalog = Catalog::built_in().at(version, 0);
-            let doubt =
-                |(twin, attribute): (&str, &'static str)| (twin.to_owned(), vec![(attribute, Value::Number(1.0))]);
-            let doubted = [("a/basin", "minutesLeft"), ("a/flood", "waterHeld")].map(doubt).into();
-            let mut decisions = Decisions { doubted, ..Decisions::default() };
-            fit_to_catalog(&mut decisions, "a/flood", catalog.kind("flood").expect("it is built in"), &catalog);
-            assert_eq!((decisions.derived.len(), decisions.doubted.len()), expected);
-        }
-    }
 
     #[test]
     fn values_that_other_shards_would_refuse_are_removed_and_named() {

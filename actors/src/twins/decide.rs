@@ -20,7 +20,6 @@ use crate::twins::apply::{FACTS_FORMAT, ordinals};
 use crate::twins::authorization::Authorization;
 use crate::twins::state::commands::Moment;
 use crate::twins::state::header::KindIndex;
-use crate::version::CALLER_VERSION;
 use crate::{Catalog, DeviceNumber, ShardState, TwinRef};
 
 mod alarms;
@@ -128,9 +127,6 @@ pub enum Effect {
     Activate(DeviceNumber),
     /// A command ended and is not delivered any more.
     CommandEnded { device: DeviceNumber, id: String },
-    /// A release (hand-back to local control) to send to a device once, without retries. Used before cluster version
-    /// 10, when a twin cannot store pending releases.
-    Released { device: DeviceNumber, release: message::Release },
     /// The device was retired.
     Retired(DeviceNumber),
 }
@@ -255,9 +251,7 @@ impl<'a> Decider<'a> {
         request: &message::ShardRequest,
     ) -> Option<Decision> {
         let facts_before = self.facts.len();
-        if self.catalog.knows(CALLER_VERSION) {
-            self.caller.clone_from(&request.caller);
-        }
+        self.caller.clone_from(&request.caller);
         self.city_schedules.clone_from(&request.city_schedules);
         let is_sampled = kvarter_trace::is_sampled(&request.traceparent);
         if is_sampled {

@@ -172,7 +172,7 @@ impl Reader<'_> {
             silent_after_s: u32::try_from(expectation.silent_after_us() / SECOND_US).unwrap_or(u32::MAX),
             delay_s: expectation.delay_s,
             delay_allowance_s: expectation.delay_allowance_s(),
-            sleeps_at_night: twin.sleeps_at_night(self.catalog),
+            sleeps_at_night: twin.sleeps_at_night(),
             is_in_silent_hours: twin.silent_times(self.catalog).is_some_and(|times| times.overlaps(moment_us)),
         }
     }

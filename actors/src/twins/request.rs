@@ -7,18 +7,12 @@ mod reserve;
 
 use std::time::Duration;
 
-use kvarter_access::{Permission, Rights};
+use kvarter_access::Rights;
 use kvarter_cluster::ShardId;
 use kvarter_model::part;
 
 use crate::message::{self, Consistency, shard_request::Request};
-use crate::version::{
-    ACCESS_VERSION, ALARMS_VERSION, AVAILABILITY_VERSION, BINDINGS_VERSION, CORRECTIONS_VERSION, DELIVERIES_VERSION,
-    DEVICE_IDS_VERSION, DEVICE_MOVES_VERSION, FILE_DELIVERIES_VERSION, GUARDS_VERSION, HAND_BACK_VERSION,
-    HOLD_TIMES_VERSION, IMPORT_UNDO_VERSION, IMPORTS_VERSION, INTERVALS_VERSION, LIMITS_VERSION, MAP_VERSION,
-    ORDERS_VERSION, PRIORITY_ARRAYS_VERSION, PROPERTIES_VERSION, RECORDS_VERSION, REGISTRATION_CHECKS_VERSION,
-    RETIREMENT_VERSION, SAFE_DEFAULTS_VERSION, SCHEDULES_VERSION, SENSORS_VERSION, SILENT_HOURS_VERSION,
-};
+use crate::version::SAFE_DEFAULTS_VERSION;
 use crate::{Criticality, DeviceNumber, Priority, StreamId};
 
 /// How a request is answered.
@@ -43,7 +37,7 @@ pub(crate) struct Properties {
     pub(crate) kind: RequestKind,
     /// The criticality of this type of request. Callers may set a lower one.
     pub(crate) criticality: Criticality,
-    /// The first cluster version in which every member supports the request with all of its filters.
+    /// The first cluster version in which every member supports the request, or 0 if all do.
     pub(crate) version: u32,
     /// How stale the answer may be. `None` requires a linearizable answer.
     pub(crate) staleness_max: Option<Duration>,
@@ -56,7 +50,7 @@ impl RequestKind {
     }
 
     fn of(self, criticality: Criticality) -> Properties {
-        Properties { kind: self, criticality, version: 1, staleness_max: None }
+        Properties { kind: self, criticality, version: 0, staleness_max: None }
     }
 }
 
@@ -75,105 +69,65 @@ impl Request {
     pub(crate) fn properties(&self) -> Properties {
         use Criticality::{High, Low, Normal, Vital};
         match self {
-            Self::RegisterDevices(register) if register.devices.iter().any(|it| it.expected_delay_s.is_some()) => {
-                RequestKind::Intake.of(Low).since(FILE_DELIVERIES_VERSION)
-            }
-            Self::RegisterDevices(register) if register.devices.iter().any(|it| it.silent_hours.is_some()) => {
-                RequestKind::Intake.of(Low).since(SILENT_HOURS_VERSION)
-            }
-            Self::RegisterDevices(register) if register.devices.iter().any(|it| it.expected_interval_s.is_some()) => {
-                RequestKind::Intake.of(Low).since(INTERVALS_VERSION)
-            }
-            Self::RegisterDevices(register) if register.devices.iter().any(|it| it.route.is_some()) => {
-                RequestKind::Intake.of(Low).since(HAND_BACK_VERSION)
-            }
-            Self::RegisterDevices(register) => {
-                let is_plain = register.devices.iter().all(|it| it.title.is_none() && it.properties.is_empty());
-                RequestKind::Intake.of(Low).since(if is_plain { 1 } else { PROPERTIES_VERSION })
-            }
-            Self::CheckRegistrations(_) => RequestKind::Count.of(Low).since(REGISTRATION_CHECKS_VERSION),
-            Self::DepartDevices(depart) if depart.dry_run => RequestKind::Count.of(Low).since(DEVICE_MOVES_VERSION),
-            Self::CheckArrivals(_) => RequestKind::Count.of(Low).since(DEVICE_MOVES_VERSION),
-            Self::DepartDevices(_) => RequestKind::Intake.of(Low).since(DEVICE_MOVES_VERSION),
+            Self::RegisterDevices(_) => RequestKind::Intake.of(Low),
+            Self::CheckRegistrations(_) => RequestKind::Count.of(Low),
+            Self::DepartDevices(depart) if depart.dry_run => RequestKind::Count.of(Low),
+            Self::CheckArrivals(_) => RequestKind::Count.of(Low),
+            Self::DepartDevices(_) => RequestKind::Intake.of(Low),
             // The last steps of moving devices to a new name have high criticality (they are refused late under
             // overload), because nobody can control the devices until these steps are done.
-            Self::ArriveDevices(_) | Self::SettleMoves(_) => RequestKind::Change.of(High).since(DEVICE_MOVES_VERSION),
-            Self::ReadNames(_) => RequestKind::Read.of(High).since(DEVICE_MOVES_VERSION),
-            Self::ReadLives(read) => RequestKind::Read.of(Normal).stale(read.consistency).since(DEVICE_IDS_VERSION),
-            Self::ChangeBindings(change) if change.dry_run => RequestKind::Count.of(Low).since(BINDINGS_VERSION),
+            Self::ArriveDevices(_) | Self::SettleMoves(_) => RequestKind::Change.of(High),
+            Self::ReadNames(_) => RequestKind::Read.of(High),
+            Self::ReadLives(read) => RequestKind::Read.of(Normal).stale(read.consistency),
+            Self::ChangeBindings(change) if change.dry_run => RequestKind::Count.of(Low),
             Self::ChangeBindings(change) if change.is_about_plants() => {
                 RequestKind::Change.of(High).since(SAFE_DEFAULTS_VERSION)
             }
-            Self::ChangeBindings(_) => RequestKind::Change.of(Normal).since(BINDINGS_VERSION),
-            Self::ReadBindingRevision(_) => RequestKind::Read.of(Low).since(BINDINGS_VERSION),
-            Self::FreeName(_) => RequestKind::Change.of(Normal).since(DEVICE_MOVES_VERSION),
+            Self::ChangeBindings(_) => RequestKind::Change.of(Normal),
+            Self::ReadBindingRevision(_) => RequestKind::Read.of(Low),
+            Self::FreeName(_) => RequestKind::Change.of(Normal),
             Self::RetireDevice(_) => RequestKind::Change.of(Normal),
             Self::TakeOutOfService(_) | Self::RepeatRepair(_) | Self::PutBackInService(_) | Self::SetExemption(_) => {
-                RequestKind::Change.of(High).since(AVAILABILITY_VERSION)
+                RequestKind::Change.of(High)
             }
-            Self::EraseValues(erase) if erase.dry_run => RequestKind::Count.of(Normal).since(ACCESS_VERSION),
-            Self::EraseValues(_) => RequestKind::Change.of(Normal).since(ACCESS_VERSION),
-            Self::ExchangeSensor(request) if request.correct => {
-                RequestKind::Change.of(Normal).since(CORRECTIONS_VERSION)
-            }
-            Self::ExchangeSensor(_) => RequestKind::Change.of(Normal).since(SENSORS_VERSION),
-            Self::CountDevices(_) => RequestKind::Count.of(Normal).since(RETIREMENT_VERSION),
+            Self::EraseValues(erase) if erase.dry_run => RequestKind::Count.of(Normal),
+            Self::EraseValues(_) => RequestKind::Change.of(Normal),
+            Self::ExchangeSensor(_) => RequestKind::Change.of(Normal),
+            Self::CountDevices(_) => RequestKind::Count.of(Normal),
             Self::PatchDesired(patch) => {
-                let is_plain = matches!(patch.priority, 0 | 5) && patch.holder.is_empty() && patch.for_ms == 0;
                 // Lease renewals are vital: a part of `kvarter edge`, such as a connector, stops if it cannot renew its
                 // lease. Its devices then get no more commands.
                 let is_renewal = patch.if_version != 0 && patch.name.starts_with(part::RECORD_PREFIX);
                 let criticality = if is_urgent(patch.priority) || is_renewal { Vital } else { High };
-                let has_bounds = patch.set.iter().any(|named| named.bound > 0);
-                RequestKind::Intake.of(criticality).since(match (has_bounds, is_plain) {
-                    (true, _) => LIMITS_VERSION,
-                    (false, true) => 1,
-                    (false, false) => PRIORITY_ARRAYS_VERSION,
-                })
+                RequestKind::Intake.of(criticality)
             }
             Self::OpenStream(_) | Self::AttachDevices(_) => RequestKind::Intake.of(High),
             Self::CloseStream(_) => RequestKind::Change.of(High),
             Self::SubmitReadings(_) => RequestKind::Intake.of(Normal),
-            Self::ImportReadings(_) => RequestKind::Intake.of(Low).since(IMPORTS_VERSION),
-            Self::ExtendImport(extend) if !extend.connector.is_empty() => {
-                RequestKind::Intake.of(Low).since(FILE_DELIVERIES_VERSION)
-            }
-            Self::RestoreValues(_) => RequestKind::Change.of(Normal).since(FILE_DELIVERIES_VERSION),
-            Self::ExtendImport(_) => RequestKind::Intake.of(Low).since(IMPORT_UNDO_VERSION),
-            Self::UndoImport(_) => RequestKind::Change.of(Normal).since(IMPORT_UNDO_VERSION),
-            Self::ListImports(_) => RequestKind::Read.of(Low).since(IMPORT_UNDO_VERSION),
-            Self::IssueCommand(issue) => {
-                let criticality = if is_urgent(issue.priority) { Vital } else { High };
-                let has_end = issue.hold_ms.is_some_and(|hold_ms| hold_ms > 0);
-                RequestKind::Intake.of(criticality).since(match (issue.is_undoable, has_end) {
-                    (true, _) => ORDERS_VERSION,
-                    (false, true) => HOLD_TIMES_VERSION,
-                    (false, false) => 1,
-                })
-            }
-            Self::CancelCommand(_) => RequestKind::Change.of(Vital).since(2),
-            Self::UndoCommand(_) => RequestKind::Change.of(Vital).since(ORDERS_VERSION),
+            Self::ImportReadings(_) => RequestKind::Intake.of(Low),
+            Self::RestoreValues(_) => RequestKind::Change.of(Normal),
+            Self::ExtendImport(_) => RequestKind::Intake.of(Low),
+            Self::UndoImport(_) => RequestKind::Change.of(Normal),
+            Self::ListImports(_) => RequestKind::Read.of(Low),
+            Self::IssueCommand(issue) => RequestKind::Intake.of(if is_urgent(issue.priority) { Vital } else { High }),
+            Self::CancelCommand(_) => RequestKind::Change.of(Vital),
+            Self::UndoCommand(_) => RequestKind::Change.of(Vital),
             Self::AcknowledgeCommands(_) => RequestKind::Change.of(Vital),
-            Self::StepService(step) if step.is_delivery => RequestKind::Intake.of(High).since(DELIVERIES_VERSION),
-            Self::StepService(step) => RequestKind::Intake.of(High).since(if step.records.is_empty() {
-                PRIORITY_ARRAYS_VERSION
-            } else {
-                RECORDS_VERSION
-            }),
-            Self::StepSchedules(_) => RequestKind::Change.of(High).since(SCHEDULES_VERSION),
-            Self::ReadSchedules(read) => RequestKind::Read.of(High).stale(read.consistency).since(SCHEDULES_VERSION),
-            Self::CountScheduled(count) => RequestKind::Read.of(Low).stale(count.consistency).since(SCHEDULES_VERSION),
+            Self::StepService(_) => RequestKind::Intake.of(High),
+            Self::StepSchedules(_) => RequestKind::Change.of(High),
+            Self::ReadSchedules(read) => RequestKind::Read.of(High).stale(read.consistency),
+            Self::CountScheduled(count) => RequestKind::Read.of(Low).stale(count.consistency),
             Self::ReadTwin(read) if read.name.starts_with(part::RECORD_PREFIX) => {
                 RequestKind::Read.of(Vital).stale(read.consistency)
             }
             Self::ReadTwin(read) => RequestKind::Read.of(Normal).stale(read.consistency),
-            Self::ReadTwins(read) => RequestKind::Read.of(Low).stale(read.consistency).since(2),
-            Self::ListTwins(list) => RequestKind::Read.of(Low).stale(list.consistency).since(list_version(list)),
+            Self::ReadTwins(read) => RequestKind::Read.of(Low).stale(read.consistency),
+            Self::ListTwins(list) => RequestKind::Read.of(Low).stale(list.consistency),
             Self::ReadCommand(_) | Self::ReadStream(_) => RequestKind::Read.of(High),
-            Self::ReadService(_) => RequestKind::Read.of(High).since(PRIORITY_ARRAYS_VERSION),
-            Self::ReadTrustedInputs(_) => RequestKind::Read.of(Normal).since(GUARDS_VERSION),
-            Self::ReadConditions(_) => RequestKind::Read.of(Low).since(ALARMS_VERSION),
-            Self::ReadMap(read) => RequestKind::Read.of(Low).stale(read.consistency).since(MAP_VERSION),
+            Self::ReadService(_) => RequestKind::Read.of(High),
+            Self::ReadTrustedInputs(_) => RequestKind::Read.of(Normal),
+            Self::ReadConditions(_) => RequestKind::Read.of(Low),
+            Self::ReadMap(read) => RequestKind::Read.of(Low).stale(read.consistency),
             Self::ReadFeed(_) => RequestKind::Feed.of(Low),
         }
     }
@@ -225,20 +179,6 @@ impl Request {
     }
 }
 
-/// The first cluster version in which every node supports all filters of this list request.
-fn list_version(list: &message::ListTwins) -> u32 {
-    match &list.filter {
-        Some(filter) if !filter.connector.is_empty() || !filter.sensor_keys.is_empty() => BINDINGS_VERSION,
-        Some(filter) if !filter.points.is_empty() => BINDINGS_VERSION,
-        Some(filter) if filter.out_of_service || filter.outranked_schedule => AVAILABILITY_VERSION,
-        Some(filter) if !filter.search.is_empty() || !filter.refers_to.is_empty() => PROPERTIES_VERSION,
-        Some(filter) if filter.held.is_some() || !filter.labels.is_empty() => HOLD_TIMES_VERSION,
-        _ if list.class != 0 => PRIORITY_ARRAYS_VERSION,
-        Some(_) => 2,
-        None => 1,
-    }
-}
-
 /// Whether `priority` is that of an operator or an emergency.
 fn is_urgent(priority: u32) -> bool {
     Priority::from_message(priority).is_some_and(|priority| priority <= Priority::Operator)
@@ -254,15 +194,9 @@ impl message::ShardRequest {
         Rights::or_unrestricted(self.rights.as_ref())
     }
 
-    /// The first cluster version in which every node supports all parts of this request, including the caller's rights.
+    /// The first cluster version in which every node supports this request.
     pub(crate) fn version(&self) -> u32 {
-        let Some(properties) = self.request.as_ref().map(Request::properties) else { return 1 };
-        // Older nodes ignore the caller's rights. That is harmless only for a read by a caller who may read everything,
-        // such as the web page.
-        let allows = |permission| self.rights().allows_everywhere(permission);
-        let is_plain_read =
-            properties.kind == RequestKind::Read && allows(Permission::Read) && allows(Permission::ReadPersonal);
-        if self.rights.is_none() || is_plain_read { properties.version } else { properties.version.max(ACCESS_VERSION) }
+        self.request.as_ref().map_or(0, |request| request.properties().version)
     }
 }
 
@@ -287,17 +221,6 @@ mod tests {
             message::ShardRequest::decode(&bytes[..]).ok()
         };
         (1..1_000).filter_map(empty_field).filter(|decoded| decoded.request.is_some())
-    }
-
-    #[test]
-    fn a_list_filter_requires_the_cluster_version_that_introduced_it() {
-        let version = |filter| {
-            let list = message::ListTwins { filter: Some(Box::new(filter)), ..message::ListTwins::default() };
-            Request::ListTwins(list).properties().version
-        };
-        let labels = [("street".to_owned(), "Algade".to_owned())].into();
-        assert_eq!(version(message::TwinFilter { labels, ..message::TwinFilter::default() }), 8);
-        assert_eq!(version(message::TwinFilter::default()), 2);
     }
 
     #[test]

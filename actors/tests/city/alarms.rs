@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use kvarter_actors::CallContext;
 use kvarter_actors::message::DeviceMove;
-use kvarter_actors::version::DEVICE_IDS_VERSION;
 use kvarter_cluster::VERSION_MAX;
 use tokio::time::sleep;
 
@@ -118,26 +117,6 @@ async fn the_alarms_of_a_drowned_gauge_continue_through_renames_moves_and_a_chan
     let mut after = alarms_later(survivor).await;
     after.retain(|_, alarm| alarm["rule"] != "node_gone");
     assert_eq!(after, with(&before, &[("alertSource", "b/underpass"), ("about_district", "b")]));
-    drop(gateway);
-    cluster.stop_all().await;
-}
-
-#[tokio::test(start_paused = true)]
-async fn an_alarm_from_before_the_upgrade_gets_the_id_and_follows_its_device() {
-    let mut cluster = TestCity::new(1);
-    cluster.version_max = DEVICE_IDS_VERSION - 1;
-    let (city, shard) = cluster.begin().await;
-    let (gateway, before) = drowned_well(&city).await;
-    assert!(!before[FLOOD].contains_key("deviceId"));
-    drop((city, gateway));
-    cluster.stop_all().await;
-    cluster.version_max = VERSION_MAX;
-    let (city, _) = cluster.begin().await;
-    let gateway = Gateway::connect(&city, shard, 2, &[WELL.0]).await;
-    eventually("the ids", async || twin(&city, shard, WELL.0).await.id != 0).await;
-    relocate(&city, WELL.0, "a/pit").await;
-    let id = kvarter_conventions::DeviceId::from_message(twin(&city, shard, "a/pit").await.id).unwrap();
-    assert_eq!(alarms_later(&city).await, with(&before, &[("alertSource", "a/pit"), ("deviceId", &id.to_string())]));
     drop(gateway);
     cluster.stop_all().await;
 }

@@ -97,17 +97,3 @@ async fn a_person_confirms_a_jump_in_either_direction() {
     eventually("the shard has the right time", async || hours_ahead(&cluster, begin) == 0).await;
     cluster.stop_all().await;
 }
-
-#[tokio::test(start_paused = true)]
-async fn the_upgrade_repairs_a_shard_that_an_earlier_version_has_left_in_the_future() {
-    let mut cluster = TestCity::new(1);
-    cluster.version_max = kvarter_actors::version::TURN_BACK_VERSION - 1;
-    set_clocks(&cluster, YEAR_US);
-    let (mut cluster, wrong) = stopped(cluster).await;
-    set_clocks(&cluster, 0);
-    cluster.version_max = VERSION_MAX;
-    cluster.start_all().await;
-    eventually("the shard has the right time", async || hours_ahead(&cluster, Timestamp(wrong.0 - YEAR_US)) == 0).await;
-    assert!(has_record(&cluster));
-    cluster.stop_all().await;
-}

@@ -6,7 +6,6 @@
 use std::time::Duration;
 
 use kvarter_actors::message::{self, DeviceMove, ReadingOutcome, shard_reply::Reply, shard_request::Request};
-use kvarter_actors::version::DEVICE_MOVES_VERSION;
 use kvarter_actors::{AttributeNumber, City, DeviceNumber, Priority, StreamId, ValueRef};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::district_of_short;
@@ -36,10 +35,6 @@ fn first_name(lamp: u64) -> String {
 /// overtake a reading, so the sender cannot know under which of the two names it is stored.
 pub(super) fn usual_name(name: &str) -> String {
     name.split_once(SPARE).map_or(name, |(usual, _)| usual).to_owned()
-}
-
-pub(super) fn can_move(city: &City) -> bool {
-    city.cluster().meta().version() >= DEVICE_MOVES_VERSION
 }
 
 async fn next_turn(ctx: &Context, pause_ms: u64) {
@@ -141,7 +136,7 @@ pub(super) async fn move_lamps(ctx: &Context, city: &City, node: u64, mut random
         } else {
             format!("{district}/mobile-{lamp}")
         };
-        if from == to || !can_move(city) {
+        if from == to {
             continue;
         }
         let contest = async {

@@ -69,9 +69,6 @@ pub(super) fn split_off_outdated<'a>(
 }
 
 fn is_outdated(name: &str, device_id: u64, state: &ShardState) -> bool {
-    if !state.has_ids() {
-        return false;
-    }
     match state.device_named(name) {
         Some(twin) => DeviceId::from_message(device_id).is_some_and(|id| twin.id() != Some(id)),
         None => state.name_record(name).is_some_and(|record| record.next_names().next().is_some()),

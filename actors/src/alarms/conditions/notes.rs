@@ -97,7 +97,7 @@ impl Notes {
         if self.is_outdated(state, catalog) {
             *self = Self {
                 kinds: catalog.kinds().cloned().collect(),
-                expectations_hash: state.expectations_hash(catalog),
+                expectations_hash: state.expectations_hash(),
                 ..Self::default()
             };
         }
@@ -131,7 +131,7 @@ impl Notes {
     fn is_outdated(&self, state: &ShardState, catalog: &Catalog) -> bool {
         self.scans >= RENEWAL_SCANS
             || !self.kinds.iter().map(Arc::as_ptr).eq(catalog.kinds().map(Arc::as_ptr))
-            || self.expectations_hash != state.expectations_hash(catalog)
+            || self.expectations_hash != state.expectations_hash()
             || self.targets.iter().any(|target| state.device(*target).is_none())
             || self.shared_streams.iter().any(|(id, known)| state.stream_state(*id) != *known)
     }

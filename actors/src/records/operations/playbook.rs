@@ -10,7 +10,6 @@ use kvarter_control::{AttributeKey, Class, Kind as _, ValueRef};
 use kvarter_model::parse_playbook;
 
 use super::require;
-use crate::version::UNQUOTED_VERSION;
 use crate::{Attribute, Catalog, Kind};
 
 const STEPS_MAX: usize = 30;
@@ -22,10 +21,8 @@ const UNATTENDED: [&str; 3] = [kinds::Basin::NAME, kinds::Battery::NAME, kinds::
 /// Parses and checks an incident playbook. The error names the line, or the number of the faulty trigger (sign) or
 /// step.
 pub(crate) fn read_playbook(document: &str, catalog: &Catalog) -> Result<Playbook, String> {
-    let mut playbook = parse_playbook(document)?;
-    if catalog.knows(UNQUOTED_VERSION) {
-        playbook = playbook.with_texts(document, &|kind, attribute| catalog.takes_text(kind, attribute));
-    }
+    let playbook =
+        parse_playbook(document)?.with_texts(document, &|kind, attribute| catalog.takes_text(kind, attribute));
     check_words("title", &playbook.title, attribute(catalog, incident::CAUSE.key)?)?;
     check_range("stage", playbook.stage, 2..=5)?;
     check_range("within_m", playbook.within_m, 10..=100_000)?;

@@ -4,7 +4,6 @@ use kvarter_control::kinds::rota::{DUTY_PLAN, STATUS};
 use kvarter_schedule::rota::{DutyPlan, RECORD_PREFIX, Rota};
 
 use super::RecordWrite;
-use crate::version::SELECTIONS_VERSION;
 use crate::{Catalog, Priority};
 
 pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
@@ -24,14 +23,6 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
     if write.value(DUTY_PLAN.key.name).is_some() {
         let plan = write.text(DUTY_PLAN.key.name);
         Rota::read(&DutyPlan::parse(plan)?, catalog.calendar())?;
-        if !catalog.knows(SELECTIONS_VERSION) && has_selection_field(plan) {
-            return Err(catalog.refusal("selections of rotas", SELECTIONS_VERSION));
-        }
     }
     Ok(())
-}
-
-/// Release 0.2.0 cannot read a plan with this field, even if the selection is empty.
-fn has_selection_field(plan: &str) -> bool {
-    serde_json::from_str::<serde_json::Value>(plan).is_ok_and(|plan| plan.get("selection").is_some())
 }

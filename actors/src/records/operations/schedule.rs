@@ -9,13 +9,9 @@ use kvarter_schedule::condition::Condition;
 use kvarter_schedule::{Document, Schedule};
 
 use super::RecordWrite;
-use crate::version::SCHEDULES_VERSION;
 use crate::{CITY, Catalog, Priority, ShardState};
 
 pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
-    if !catalog.knows(SCHEDULES_VERSION) {
-        return Err(catalog.refusal("schedules", SCHEDULES_VERSION));
-    }
     // Only one priority is allowed, since a schedule definition that is stored at another priority could escape the
     // check of the caller's rights.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {

@@ -10,13 +10,9 @@ use kvarter_trial::{Counter, METERS_MAX, TrialPlan, record_name, service_of};
 use super::RecordWrite;
 use crate::records::trials;
 use crate::twins::setting;
-use crate::version::TRIALS_VERSION;
 use crate::{Catalog, Priority, ShardState};
 
 pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog, state: &ShardState) -> Result<(), String> {
-    if !catalog.knows(TRIALS_VERSION) {
-        return Err(catalog.refusal("trials", TRIALS_VERSION));
-    }
     // Other priorities and time-limited values are refused, since they would let another value come into force later.
     if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
         return Err("a trial is written with the priority `operator`, and without a hold time".to_owned());

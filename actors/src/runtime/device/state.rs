@@ -33,9 +33,6 @@ pub(crate) struct Session {
 pub(crate) enum Subject {
     Command(String),
     Desired,
-    /// A one-off notice that hands the attribute with this number back to the device's local control. It is not stored
-    /// in the twin, and is sent only once, bypassing the device's actor.
-    Release(u32),
     /// A copy of the desired values for an additional stream of the device. It is not retried, whatever its outcome.
     Copy(StreamId),
 }

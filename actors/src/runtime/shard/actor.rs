@@ -225,7 +225,6 @@ impl Leading {
             Action::Effect(effect) if self.is_acting => match effect {
                 Effect::Activate(device) => self.devices.touch(device),
                 Effect::CommandEnded { device, id } => self.devices.command_ended(device, id),
-                Effect::Released { device, release } => self.devices.send_release(device, release),
                 Effect::Retired(device) => self.devices.retired(device),
             },
             Action::Effect(_) => {}

@@ -122,24 +122,6 @@ impl Devices {
         self.run(actions);
     }
 
-    /// Sends a release, the notice that a desired value has ended, once and without retries. If it is lost, the device
-    /// keeps the value until the end time that it was given.
-    pub(crate) fn send_release(&mut self, device: DeviceNumber, release: message::Release) {
-        let view = self.ctx.handle.view::<ShardState>();
-        let Some(twin) = view.state.device(device) else { return };
-        let Some((stream, record)) = twin.open_sessions().next() else { return };
-        let subject = Subject::Release(release.attribute);
-        let desired = message::DesiredDelivery { attributes: vec![release.into()], ..Default::default() };
-        let delivery = message::Delivery {
-            stream: stream.to_message(),
-            device: device.0,
-            delivery: Some(message::delivery::Delivery::Desired(desired)),
-            name: twin.name().to_owned(),
-        };
-        self.outbox.push(record.node, Parcel { device, subject, delivery });
-        self.flush();
-    }
-
     pub(crate) fn retired(&mut self, device: DeviceNumber) {
         self.slots.release(device);
         let shard = self.ctx.handle.id();

@@ -117,9 +117,7 @@ impl Slot {
     fn runs_on(&self, shard: ShardId, meta: &MetaView) -> bool {
         match &self.job {
             Job::CityReader => shard == FIRST_SHARD,
-            Job::CityService(service) => {
-                shard == shard_of_service(service.kind, meta.version(), meta.shards.keys().copied())
-            }
+            Job::CityService(service) => shard == shard_of_service(service.kind, meta.shards.keys().copied()),
             Job::Scheduler | Job::DistrictReader => true,
         }
     }

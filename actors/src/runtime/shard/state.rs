@@ -294,7 +294,7 @@ impl<T> WritePath<T> {
         }
         self.is_sweep_due |=
             due_us.is_some_and(|due_us| due_us <= now.0) || streams.next().is_some() || is_search_due && self.has_found;
-        self.is_sweep_due |= ctx.state.awaits_ids(ctx.catalog) || ctx.state.has_unguarded_declarations(ctx.catalog);
+        self.is_sweep_due |= ctx.state.has_unguarded_declarations(ctx.catalog);
         if self.inherited_version != ctx.catalog.documents_version() {
             if !outdated_services(ctx.state, ctx.catalog).is_empty() {
                 self.is_sweep_due = true;

@@ -11,7 +11,6 @@ use crate::service::city_memory::CityMemory;
 use crate::service::test_harness::{SERVICE as NAME, TestShard};
 use crate::twins::decide::STEP_PARTS_MAX;
 use crate::twins::request::samples;
-use crate::version::PROBLEMS_VERSION;
 
 /// Invalid protobuf: a field whose length exceeds the remaining bytes.
 const DAMAGED: &[u8] = &[0x12, 0x7f];
@@ -187,17 +186,6 @@ fn desired_values_beyond_one_step_follow_in_the_next() {
     let mut town = town();
     act(&mut town, MANY_VALUES);
     assert_eq!(town.ordered("lamp", "minimumLevel"), Some(MANY_VALUES));
-}
-
-#[test]
-fn problems_are_written_only_once_the_cluster_version_supports_them() {
-    let mut town = town();
-    town.catalog = town.catalog.clone().at(PROBLEMS_VERSION - 1, 1);
-    act(&mut town, AT_LIMIT);
-    assert_eq!(town.problem(), "");
-    town.catalog = town.catalog.clone().at(PROBLEMS_VERSION, 1);
-    town.store();
-    assert_eq!(town.problem(), "it uses only 1 of 2 lamps");
 }
 
 #[test]

@@ -115,9 +115,11 @@ impl<'a> Decider<'a> {
         let Some(copy) = &departure.copy else { return };
         let Some(record) = &copy.record else { return };
         let streams = self.scratch.departure(&departure.to).map(|earlier| earlier.streams.clone()).unwrap_or_default();
+        // A device that left its shard before that had ids gets the id that it would have got there.
+        let id = DeviceId::from_message(record.id).or_else(|| id_by_first_name(&copy.former_names));
         self.push(Fact::DeviceRegistered(message::DeviceRegistered {
             device: device.0,
-            id: DeviceId::to_message(self.id_of_arriving(record, &copy.former_names)),
+            id: DeviceId::to_message(id),
             name: departure.to.clone(),
             kind: departure.kind.clone(),
             ..record.description().into()
@@ -149,13 +151,6 @@ impl<'a> Decider<'a> {
         if record.binding.is_some() {
             self.announce_binding(device);
         }
-    }
-
-    /// The id that a moving device brings along. If it has left a shard that had no ids yet, it gets the id that it would
-    /// have got there.
-    fn id_of_arriving(&self, record: &message::TwinRecord, names: &[message::FormerName]) -> Option<DeviceId> {
-        let brought = DeviceId::from_message(record.id);
-        if self.scratch.has_ids() { brought.or_else(|| id_by_first_name(names)) } else { brought }
     }
 
     /// Sets the properties that a move states, such as references whose text depends on the device's district.

@@ -268,7 +268,7 @@ impl Decider<'_> {
             return Ok(());
         }
         let wait_s = (until_us.saturating_sub(self.now.0) / SECOND_US).max(1);
-        let advice = if self.emergency_ends_pause(attribute) {
+        let advice = if Self::emergency_ends_pause(attribute) {
             "try again then, or set the value with `--priority emergency`, which does not wait"
         } else {
             "try again when the wanted value is in force"

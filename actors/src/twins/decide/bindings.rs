@@ -95,7 +95,7 @@ impl Decider<'_> {
         let wanted = completed(asked, twin.binding());
         let changes_owner = match twin.binding() {
             Some(present) => wanted.as_ref().is_none_or(|wanted| wanted.owner() != present.owner()),
-            None => wanted.as_ref().is_some_and(|wanted| twin.streams().any(|(_, it)| !twin.keeps_stream(wanted, it))),
+            None => wanted.as_ref().is_some_and(|wanted| twin.streams().any(|(_, it)| !wanted.keeps_stream(it))),
         };
         if wanted.as_ref() != twin.binding()
             && (twin.binding().is_some() || changes_owner || twin.is_held_by_person(kind))
@@ -166,10 +166,10 @@ impl Decider<'_> {
     fn is_contested(&self, twin: TwinRef<'_>, asked: &ConnectorBinding) -> bool {
         twin.streams().any(|(_, stream)| {
             let has_other_client = *stream.client != *self.caller;
-            if twin.is_named_by(asked, stream) {
+            if asked.names(stream) {
                 return stream.is_open && has_other_client;
             }
-            // A stream that was closed before cluster version 12 has no name, and may be one of this connector.
+            // A closed stream without a name may be one of this connector, which a release before 0.3.0 has stored.
             stream.is_open || has_other_client || !stream.gateway.is_empty()
         })
     }
@@ -248,7 +248,7 @@ impl Decider<'_> {
     /// Refuses to attach a bound device to a stream of any other gateway.
     pub(super) fn check_binding(&self, twin: TwinRef<'_>, stream: StreamId, rights: &Rights) -> Result<(), Failure> {
         let Some((binding, stream)) = twin.binding().zip(self.scratch.stream(stream)) else { return Ok(()) };
-        if twin.is_named_by(binding, stream) && twin.accepts_client(binding, &stream.client, rights) {
+        if binding.names(stream) && twin.accepts_client(binding, &stream.client, rights) {
             return Ok(());
         }
         Err(bound_to_other(twin.name(), binding))
@@ -257,7 +257,7 @@ impl Decider<'_> {
     /// Whether `stream` may be attached to the device without having asked for that.
     pub(super) fn fits_binding(&self, device: DeviceNumber, stream: &Stream) -> bool {
         let Some(twin) = self.scratch.device(device) else { return false };
-        twin.binding().is_none_or(|binding| twin.keeps_stream(binding, stream))
+        twin.binding().is_none_or(|binding| binding.keeps_stream(stream))
     }
 
     /// Makes connectors list their devices again, because one of them may have an outdated idea of this one.

@@ -16,7 +16,6 @@ use crate::twins::decide::{Decider, Effect};
 use crate::twins::state::CommandState;
 use crate::twins::state::commands::{EMERGENCY_COMMANDS_MAX, OPEN_COMMANDS_MAX, RECEIPTS_MAX};
 use crate::twins::state::desired_values::DesiredValue;
-use crate::version::HOLD_TIMES_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Exclusion, Value, truncate};
 
@@ -87,8 +86,7 @@ impl Decider<'_> {
         let kind = self.kind_of(device)?;
         self.check_is_no_order(&kind.name)?;
         let arguments = check_command(kind, &order.action, &order.arguments)?;
-        let hold_ms = order.hold_ms.filter(|_| self.catalog.knows(HOLD_TIMES_VERSION));
-        let hold_ms = check_hold(kind, &order.action, hold_ms, priority.to_message())?;
+        let hold_ms = check_hold(kind, &order.action, order.hold_ms, priority.to_message())?;
         check_held(self, kind, device, &order.action, priority)?;
         check_limits(kind, device, &self.tripped(kind, number), order)?;
         let asked = Duration::from_millis(order.timeout_ms.into());
@@ -330,7 +328,7 @@ fn check_held(
 ) -> Result<(), Failure> {
     let held = sets(kind, action).find_map(|(_, attribute)| {
         let desired = device.desired().find(|desired| desired.attribute == attribute.number)?;
-        let is_urgent = priority == Priority::Emergency && decider.emergency_ends_pause(attribute);
+        let is_urgent = priority == Priority::Emergency && Decider::emergency_ends_pause(attribute);
         let gives_way = desired.is_interlock() || (is_urgent && desired.is_rate_limit());
         let desired = if gives_way { device.wanted(desired)? } else { desired };
         let is_held = desired.priority < priority || desired.priority == priority && desired.is_of_schedule();

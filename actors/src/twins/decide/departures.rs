@@ -23,7 +23,7 @@ impl Decider<'_> {
             if !request.dry_run
                 && let Some(departure) = outcome.new_departure()
             {
-                if !self.is_rename(asked) {
+                if !is_rename(asked) {
                     self.depart(departure.clone());
                 } else if let Err(failure) = self.rename(departure, rights) {
                     outcome.failure = Some(failure);
@@ -47,7 +47,7 @@ impl Decider<'_> {
         authorization.check_removal(twin, "moving or renaming")?;
         check_stays_in_town(asked)?;
         check_has_room_for_name(twin)?;
-        if self.is_rename(asked) {
+        if is_rename(asked) {
             return Ok(MoveOutcome { departure: Some(self.departure_of(twin, asked)), ..MoveOutcome::default() });
         }
         check_can_leave(twin)?;
@@ -100,12 +100,10 @@ impl Decider<'_> {
 
     fn depart(&mut self, mut departure: Departure) {
         let device = DeviceNumber(departure.device);
-        if self.scratch.has_ids() {
-            for moving in MOVING_ITEMS {
-                let service = service_name(district_of_short(&departure.from), moving.service);
-                let item = self.scratch.item(&service, device).map(|item| (moving.service.to_owned(), item.clone()));
-                departure.copy.get_or_insert_default().items.extend(item);
-            }
+        for moving in MOVING_ITEMS {
+            let service = service_name(district_of_short(&departure.from), moving.service);
+            let item = self.scratch.item(&service, device).map(|item| (moving.service.to_owned(), item.clone()));
+            departure.copy.get_or_insert_default().items.extend(item);
         }
         self.push(Fact::DeviceDeparted(departure));
         self.retire(device);
@@ -208,4 +206,9 @@ fn check_can_leave(twin: TwinRef<'_>) -> Result<(), Failure> {
     let Some(command) = twin.open_commands().find(may_be_answered) else { return Ok(()) };
     let text = format!("`{name}` has the open command `{}`: wait for its answer or its deadline", command.id);
     Err(Failure::new(FailureReason::Conflict, text))
+}
+
+/// Whether a move stays in its district, and so keeps the twin.
+fn is_rename(asked: &DeviceMove) -> bool {
+    district_of_short(&asked.from) == district_of_short(&asked.to)
 }

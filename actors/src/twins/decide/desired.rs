@@ -12,7 +12,6 @@ use crate::twins::decide::town_settings::inherited_value;
 use crate::twins::decide::{Decider, Effect, links, receivers};
 use crate::twins::setting;
 use crate::twins::state::desired_values::{Bound, DesiredValue, Place};
-use crate::version::HAND_BACK_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Time, Value, playbook};
 
@@ -257,10 +256,7 @@ impl Decider<'_> {
         let (limits, over) = self.limits_of(device, set, ended);
         let set: Vec<&DesiredValue> = set.iter().chain(&limits).collect();
         let ended: Vec<&Place> = ended.iter().chain(&over).collect();
-        let mut released = self.releases_of(device, &set, &ended);
-        if !self.catalog.knows(HAND_BACK_VERSION) {
-            self.effects.extend(released.drain(..).map(|release| Effect::Released { device, release }));
-        }
+        let released = self.releases_of(device, &set, &ended);
         let (clear, ended): (Vec<&Place>, Vec<&Place>) = ended.into_iter().partition(|place| place.is_default());
         let changed = message::DesiredChanged {
             device: device.0,

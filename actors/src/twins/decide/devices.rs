@@ -18,7 +18,6 @@ use crate::twins::decide::retirement::LastOrders;
 use crate::twins::decide::{Decider, Effect, links, sensors};
 use crate::twins::setting;
 use crate::twins::state::CommandState;
-use crate::version::{ACCESS_VERSION, LIST_UNDO_VERSION, RECORDS_VERSION, SESSIONS_VERSION};
 use crate::{Description, DeviceNumber, TwinRef};
 
 /// Maximum number of devices in one registration request.
@@ -124,7 +123,7 @@ impl Decider<'_> {
         if request.create_only {
             accepted.clone().try_for_each(|device| self.check_replaces_nothing(device))?;
         }
-        let list = if self.catalog.knows(LIST_UNDO_VERSION) { request.list.as_ref() } else { None };
+        let list = request.list.as_ref();
         if let Some(list) = list {
             self.check_list(list)?;
         }
@@ -215,7 +214,7 @@ impl Decider<'_> {
         }
         let mut description = device.description();
         let has_copied_labels = kvarter_access::is_about_devices(&kind.name);
-        let label_limits = if has_copied_labels { LabelLimits::of_copies(self.catalog) } else { LabelLimits::CHOSEN };
+        let label_limits = if has_copied_labels { LabelLimits::COPIED } else { LabelLimits::CHOSEN };
         description.check(label_limits)?;
         description.sensor = known.and_then(|known| known.description().sensor);
         sensors::check_label(&description)?;
@@ -344,20 +343,17 @@ impl Decider<'_> {
         for id in open {
             self.end_command(number, &id, CommandState::Failed, "the device was retired");
         }
-        let until_us = if self.catalog.knows(RECORDS_VERSION) { self.name_kept_until_us() } else { 0 };
         // Normally the next device with this name inherits the gateway streams of the retired one. That does not apply
         // if the twin is retired because its device has moved: the record of the move stores the streams.
         let has_moved = self.scratch.device(number).is_some_and(|twin| self.scratch.departure(twin.name()).is_some());
-        let keeps_streams = self.catalog.knows(SESSIONS_VERSION) && !has_moved;
-        let keeps_labels = self.catalog.knows(ACCESS_VERSION);
         let LastOrders { releases, safe_values } = last_orders;
         let twin = self.scratch.device(number).filter(|twin| twin.id().is_some());
         let stale_after_s = twin.map(|twin| twin.own_stale_after_s(self.catalog)).unwrap_or_default();
         let retired = message::DeviceRetired {
             device: number.0,
-            until_us,
-            keeps_streams,
-            keeps_labels,
+            until_us: self.name_kept_until_us(),
+            keeps_streams: !has_moved,
+            keeps_labels: true,
             releases,
             safe_values,
             stale_after_s,

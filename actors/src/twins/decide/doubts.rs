@@ -12,7 +12,6 @@ use crate::message::{self, Failure, ServiceProgram};
 use crate::twins::decide::Decider;
 use crate::twins::decide::services::{Metrics, StepValue, values_of};
 use crate::twins::doubts::{Trust, external_author, takes_quality};
-use crate::version::DOUBTS_VERSION;
 use crate::{ReportedValue, TwinRef};
 
 /// The results of a service whose quality the shard has determined.
@@ -45,9 +44,6 @@ impl Decider<'_> {
         metrics: &Metrics,
         derived: &[StepValue],
     ) {
-        if !self.catalog.knows(DOUBTS_VERSION) {
-            return;
-        }
         let mut results = Vec::new();
         results.extend(metrics.iter().map(|(number, _)| (service, *number)));
         for (device, number, _) in derived {
@@ -101,9 +97,6 @@ impl Decider<'_> {
     fn results_of(&self, service: &str) -> Vec<(&Kind, &Attribute)> {
         let mut results = Vec::new();
         let Some(twin) = self.scratch.device_named(service) else { return results };
-        if !self.catalog.knows(DOUBTS_VERSION) {
-            return results;
-        }
         if self.catalog.runs_inside(twin.kind()) {
             for key in Derivation::measured_by(twin.kind()).flat_map(|derivation| derivation.results) {
                 results.extend(self.kind_with_attribute(key.kind, key.name));

@@ -105,7 +105,7 @@ impl Decider<'_> {
             }
         }
         if program != record.program {
-            self.store_program(&step.name, Some(program));
+            self.store_program(&step.name, program);
         }
     }
 }

@@ -17,7 +17,6 @@ use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::twins::decide::readings::CLOCK_MIN_US;
 use crate::twins::decide::{Decider, THIS_ENTRY};
 use crate::twins::reading::{PART_BYTES_MAX, Reading, ReadingMark};
-use crate::version::SUMMARIES_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Summary, TwinRef};
 
 /// Maximum number of imports of readings that a shard remembers. A further import replaces the oldest one that is not
@@ -204,7 +203,7 @@ impl Decider<'_> {
             }
             let (attribute, checked) = self.check_imported(reading, self.kind_of(twin)?).map_err(invalid)?;
             let mut mark = ReadingMark::imported(checked.is_in_range);
-            if reading.after_gap && self.catalog.knows(SUMMARIES_VERSION) {
+            if reading.after_gap {
                 mark = mark.after_gap();
             }
             if reading.uncertain || reading.estimated {

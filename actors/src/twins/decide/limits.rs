@@ -15,7 +15,6 @@ use kvarter_conventions::{Holder, HolderKind};
 use crate::kind::{Attribute, Interlock, Kind, ValueType};
 use crate::twins::decide::Decider;
 use crate::twins::state::desired_values::{Bound, DesiredValue, DesiredValues, Place};
-use crate::version::{EMERGENCY_VERSION, LIMITS_VERSION};
 use crate::{AttributeNumber, DeviceNumber, Priority, TwinRef};
 use kvarter_control::{Value, ValueRef};
 use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
@@ -34,8 +33,7 @@ impl Decider<'_> {
         set: &[DesiredValue],
         ended: &[Place],
     ) -> (Vec<DesiredValue>, Vec<Place>) {
-        let device = self.device_with_kind(number).filter(|_| self.catalog.knows(LIMITS_VERSION));
-        let Some((twin, kind)) = device else { return (Vec::new(), Vec::new()) };
+        let Some((twin, kind)) = self.device_with_kind(number) else { return (Vec::new(), Vec::new()) };
         let is_plain = |desired: &DesiredValue| desired.bound == Bound::Exact && desired.priority != Priority::Limit;
         let is_limited = !kind.interlocks.is_empty() || kind.attributes.iter().any(Attribute::is_limited);
         if !is_limited && twin.desired_values().iter().chain(set).all(is_plain) {
@@ -61,7 +59,7 @@ impl Decider<'_> {
             // Keep the current limit while the last change is too recent to allow another. A return to local control is
             // never delayed.
             let paused = if is_paused && !is_released { known.as_ref() } else { None };
-            if paused.is_some_and(|paused| !self.has_emergency(kind, &after, paused)) {
+            if paused.is_some_and(|paused| !Self::has_emergency(kind, &after, paused)) {
                 continue;
             }
             after.end(&place);
@@ -80,19 +78,19 @@ impl Decider<'_> {
 
     /// Whether an emergency may change `attribute` before the shortest time between changes is over. It may change a
     /// switch or a quantity. Steps keep their pace, whether they are parts of a large change or the phases of a signal.
-    pub(super) fn emergency_ends_pause(&self, attribute: &Attribute) -> bool {
+    pub(super) fn emergency_ends_pause(attribute: &Attribute) -> bool {
         let is_switch_or_quantity = matches!(attribute.value_type, ValueType::Boolean | ValueType::Number);
-        self.catalog.knows(EMERGENCY_VERSION) && is_switch_or_quantity && attribute.change_max == 0.0
+        is_switch_or_quantity && attribute.change_max == 0.0
     }
 
     /// Whether a value or a bound with the priority `emergency` may replace the limited value `paused` at once.
-    fn has_emergency(&self, kind: &Kind, desired_values: &DesiredValues, paused: &DesiredValue) -> bool {
+    fn has_emergency(kind: &Kind, desired_values: &DesiredValues, paused: &DesiredValue) -> bool {
         let Some(attribute) = kind.attribute(paused.attribute) else { return false };
         let wanted = desired_values.wanted(paused.attribute).next();
         // A hold that is kept during a repair has this priority too, but is no emergency.
         let has_value = wanted.is_some_and(|wanted| wanted.priority == Priority::Emergency && !wanted.is_kept());
         let breaks_bound = bounded(attribute, &paused.value, desired_values, Priority::Emergency).is_some();
-        self.emergency_ends_pause(attribute) && (has_value || breaks_bound)
+        Self::emergency_ends_pause(attribute) && (has_value || breaks_bound)
     }
 
     /// After a device has reported, applies or lifts its interlocks: safety rules that restrict a desired value while a
@@ -109,7 +107,7 @@ impl Decider<'_> {
         let is_tripped = |Interlock { condition, .. }: &Interlock<'_>| {
             self.trusted_number(number, condition.attribute).is_some_and(|trusted| condition.is_met_by(trusted))
         };
-        kind.parsed_interlocks().filter(|_| self.catalog.knows(LIMITS_VERSION)).filter(is_tripped).collect()
+        kind.parsed_interlocks().filter(is_tripped).collect()
     }
 
     fn time_of(&self, twin: TwinRef<'_>) -> i64 {

@@ -33,9 +33,6 @@ pub(super) struct Candidate<'a> {
     pub(super) observed_us: i64,
     /// The reading's mark (its quality and flags) before the rule is applied.
     pub(super) mark: ReadingMark,
-    /// Whether the cluster version is high enough for all replicas to store a sensor's pace: how long it may repeat a
-    /// value before it counts as frozen.
-    pub(super) learns_pace: bool,
 }
 
 impl Candidate<'_> {
@@ -69,7 +66,7 @@ impl Candidate<'_> {
     }
 
     fn changed_pace(self, last: Checked) -> Option<SensorPace> {
-        if self.rule.slow_unchanged_max_s == 0 || !self.learns_pace {
+        if self.rule.slow_unchanged_max_s == 0 {
             return None;
         }
         let observed = Time(self.observed_us);

@@ -33,7 +33,7 @@ impl Decider<'_> {
     /// in which people choose between the two.
     pub(super) fn prepare_price_choice(&mut self, added: DeviceNumber) {
         let Some(twin) = self.scratch.device(added) else { return };
-        if twin.kind() != ElectricityPrice::NAME || !self.scratch.has_ids() {
+        if twin.kind() != ElectricityPrice::NAME {
             return;
         }
         let record = DistrictPrice::record_name(twin.name());

@@ -13,7 +13,6 @@ use crate::twins::decide::services::{Metrics, StepValue, metric};
 use crate::twins::decide::{Decider, accept_desired};
 use crate::twins::state::ServiceRecord;
 use crate::twins::state::desired_values::Place;
-use crate::version::PROGRAMS_VERSION;
 use crate::{AttributeNumber, DeviceNumber, Priority, ShardState};
 
 /// After a node becomes the shard's leader, external services get this long to reconnect before they can count as
@@ -27,9 +26,9 @@ const RENEWALS_PER_HOLD_MAX: i64 = 10;
 impl Decider<'_> {
     /// Checks that the process that sent `step` may act for its external service, which several processes may be
     /// running. Returns what the shard has stored about the service's process, such as its lease and step count.
-    /// Returns `None` for a built-in service, or if the cluster version is too old to store this.
+    /// Returns `None` for a built-in service.
     pub(super) fn admit_program(&self, step: &message::StepService) -> Result<Option<ServiceProgram>, Failure> {
-        if self.catalog.runs_inside(&step.kind) || !self.catalog.knows(PROGRAMS_VERSION) {
+        if self.catalog.runs_inside(&step.kind) {
             return Ok(None);
         }
         let record = self.scratch.service(&step.name);
@@ -135,19 +134,19 @@ impl Decider<'_> {
                 return;
             }
             self.doubt_results(&record.name);
-            self.store_program(&record.name, Some(ServiceProgram { holder: String::new(), ..record.program }));
+            self.store_program(&record.name, ServiceProgram { holder: String::new(), ..record.program });
         }
     }
 
     /// Stores `program`, the lease and counters of an external service's process, without counting a step of the
     /// service. This also creates the service's record if needed, so that the service appears in lists.
-    pub(super) fn store_program(&mut self, service: &str, program: Option<ServiceProgram>) {
+    pub(super) fn store_program(&mut self, service: &str, program: ServiceProgram) {
         let cursor = self.scratch.service(service).map(|record| record.cursor).unwrap_or_default();
         self.push(fact::Fact::ServiceStepped(message::ServiceStepped {
             service: service.to_owned(),
             cursor_index: cursor.index,
             cursor_ordinal: cursor.ordinal,
-            program: program.map(Box::new),
+            program: Some(Box::new(program)),
             ..Default::default()
         }));
     }

@@ -5,7 +5,6 @@ use crate::kind::{Attribute, Class, Kind};
 use crate::message;
 use crate::twins::decide::Decider;
 use crate::twins::state::desired_values::{DesiredValue, Place};
-use crate::version::PROPERTIES_VERSION;
 use crate::{Priority, TwinRef};
 use kvarter_control::Value;
 
@@ -31,9 +30,9 @@ impl DesiredValue {
 impl Decider<'_> {
     /// Returns the attribute `name` if it is a property (a fact about the asset that people set) that cannot be
     /// controlled with desired values. Returns `None` for the priorities of services and schedules, which may not set
-    /// properties, and if the cluster's version does not support properties yet.
+    /// properties.
     pub(super) fn plain_property<'k>(&self, kind: &'k Kind, name: &str, priority: Priority) -> Option<&'k Attribute> {
-        if matches!(priority, Priority::Service | Priority::Schedule) || !self.catalog.knows(PROPERTIES_VERSION) {
+        if matches!(priority, Priority::Service | Priority::Schedule) {
             return None;
         }
         kind.attribute_named(name).filter(|attribute| attribute.property && !attribute.writable)

@@ -17,7 +17,6 @@ use crate::twins::decide::{Decider, PanicIsolation, THIS_ENTRY};
 use crate::twins::reading::{PART_BYTES_MAX, Reading, ReadingMark, UNCERTAIN_OFFSET};
 use crate::twins::state::page;
 use crate::twins::state::recent::{self, Observation};
-use crate::version::{GUARDS_VERSION, INTERVALS_VERSION, PACE_VERSION, WITHDRAWALS_VERSION};
 use crate::{AttributeNumber, ConnectionNumber, DeviceNumber, StreamId};
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS, Plausibility, READING_LEAD_MAX_US, Value, ValueRef};
 
@@ -229,7 +228,7 @@ impl Decider<'_> {
         touched.observe(page, slot, observation, self.facts.len(), self.now.0);
         let mark = ReadingMark::new(is_in_range, false).after_gap();
         let rule = &Plausibility::default();
-        let candidate = Candidate { rule, attribute, number, observed_us, mark, learns_pace: false };
+        let candidate = Candidate { rule, attribute, number, observed_us, mark };
         let mut marks = vec![candidate.check(&mut touched.checked, page, slot).0];
         let mut accepted = message::Readings { base_us: observed_us, ..Default::default() };
         accepted.push(device, attribute, observed_us, value);
@@ -307,14 +306,12 @@ impl Decider<'_> {
         if let Some(rule) = rule
             && let Some(number) = valid.value.number()
             && outcome != ReadingOutcome::Duplicate
-            && self.catalog.knows(GUARDS_VERSION)
         {
             let Observation { attribute, observed_us, .. } = observation;
-            let learns_pace = self.catalog.knows(PACE_VERSION);
-            let candidate = Candidate { rule, attribute, number, observed_us, mark, learns_pace };
+            let candidate = Candidate { rule, attribute, number, observed_us, mark };
             mark = candidate.check(&mut touched.checked, page, slot);
         }
-        if valid.is_sign_of_life && outcome == ReadingOutcome::Stored && self.catalog.knows(INTERVALS_VERSION) {
+        if valid.is_sign_of_life && outcome == ReadingOutcome::Stored {
             mark = mark.sign_of_life();
             if let Some(pause_us) = page.cadence(slot).long_pause_us(reading.observed_us, self.now.0)
                 && let Some(twin) = self.scratch.device(reading.device)
@@ -340,9 +337,7 @@ impl Decider<'_> {
         reading: &Reading<'r>,
     ) -> Result<(ReadingOutcome, Valid<'r>, ReadingMark), Rejection> {
         let reading = Reading { attribute: reading.attribute - UNCERTAIN_OFFSET, ..*reading };
-        let attribute = AttributeNumber::from_message(reading.attribute);
-        let attribute = attribute.filter(|_| self.catalog.knows(WITHDRAWALS_VERSION));
-        let attribute = attribute.ok_or(Rejection::UnknownAttribute)?;
+        let attribute = AttributeNumber::from_message(reading.attribute).ok_or(Rejection::UnknownAttribute)?;
         let trusted = self.trusted_number(reading.device, attribute);
         let was_doubted = self.last_checked(reading.device, attribute).is_some_and(Checked::is_doubted_by_rule);
         let (outcome, valid, mark) = self.evaluate_guarded(&reading)?;

@@ -141,7 +141,7 @@ fn redacted(desired: &DesiredValue) -> DesiredValue {
     DesiredValue { value: text.as_str().into(), ..desired.clone() }
 }
 
-/// `None` before the cluster has the version for it, and if an admin has removed its mark as personal.
+/// `None` if the stored kind lacks the attribute, or if an admin has removed its mark as personal.
 fn address_attribute(kind: &Kind) -> Option<&Attribute> {
     kind.attribute_named(receiver::ADDRESS.key.name).filter(|attribute| attribute.is_personal())
 }

@@ -7,16 +7,11 @@
 use kvarter_access::Rights;
 use kvarter_conventions::district_of_short;
 
-use crate::message::{self, Departure, DeviceMove, Failure, fact::Fact};
+use crate::message::{self, Departure, Failure, fact::Fact};
 use crate::twins::decide::Decider;
 use crate::{DesiredValue, DeviceNumber};
 
 impl Decider<'_> {
-    /// Whether the move can be done in place. Before cluster version 12, every move creates a new twin.
-    pub(super) fn is_rename(&self, asked: &DeviceMove) -> bool {
-        self.scratch.has_ids() && district_of_short(&asked.from) == district_of_short(&asked.to)
-    }
-
     /// Gives a device the name `departure.to`, or fails if that name is not available.
     pub(super) fn rename(&mut self, departure: &Departure, rights: &Rights) -> Result<(), Failure> {
         self.authorization(rights).check_new_names(std::slice::from_ref(departure)).remove(0)?;

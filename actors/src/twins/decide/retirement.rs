@@ -11,7 +11,6 @@ use crate::message::{self, fact::Fact};
 use crate::twins::decide::{Decider, Effect};
 use crate::twins::state::CommandState;
 use crate::twins::state::desired_values::DesiredValue;
-use crate::version::LAST_ORDERS_VERSION;
 use crate::{AttributeNumber, Class, DeviceNumber, Kind, Priority, StreamId, TwinRef};
 
 /// What has to be sent to a device after its retirement.
@@ -24,9 +23,6 @@ pub(super) struct LastOrders {
 impl Decider<'_> {
     /// Returns what hands back a device that is about to be retired. A device that never had a gateway needs nothing.
     pub(super) fn hand_back_for_retirement(&mut self, device: DeviceNumber) -> LastOrders {
-        if !self.catalog.knows(LAST_ORDERS_VERSION) {
-            return LastOrders::default();
-        }
         self.release_delivered_commands(device);
         let Some((twin, kind)) = self.device_with_kind(device) else { return LastOrders::default() };
         if kind.class != Class::Device || twin.twin.session_us == 0 {

@@ -14,7 +14,6 @@ use crate::twins::authorization::forbidden;
 use crate::twins::decide::Decider;
 use crate::twins::decide::record_change::{RecordChange, stored};
 use crate::twins::state::desired_values::{Bound, DesiredValue, Place};
-use crate::version::HAND_BACK_VERSION;
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
 /// Attributes that identify the built-in kinds for voting rounds, ballot boxes and ideas. An older custom kind may have
@@ -53,7 +52,7 @@ impl Decider<'_> {
     /// Checks a change of a voting round, a ballot box or a citizen's idea. Returns the slots of any other desired
     /// values that the caller must end together with the change.
     pub(super) fn check_voting(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
-        if self.has_rules(change.kind, ROUND) {
+        if change.kind.has(ROUND) {
             check_is_plain(change)?;
             check_not_counted(change)?;
             check_values(change)?;
@@ -61,11 +60,11 @@ impl Decider<'_> {
             self.check_cancellation_time(change)?;
             return self.check_status(change);
         }
-        if self.has_rules(change.kind, BOX) {
+        if change.kind.has(BOX) {
             check_is_plain(change)?;
             self.check_box(change)?;
         }
-        if self.has_rules(change.kind, IDEA)
+        if change.kind.has(IDEA)
             && change.setting(idea::STATUS.key, "funded").is_some_and(|status| !status.holder.is_named(SERVICE))
         {
             return Err(forbidden(format!("only the count of a round funds `{}`", change.name)));
@@ -78,7 +77,7 @@ impl Decider<'_> {
     pub(super) fn check_voting_retirement(&self, record: TwinRef<'_>) -> Result<(), Failure> {
         let Some(kind) = self.catalog.kind(record.kind()) else { return Ok(()) };
         let name = record.name();
-        if self.has_rules(kind, ROUND) {
+        if kind.has(ROUND) {
             if text(kind, record, STATUS) == "counted" {
                 return Err(forbidden(format!("`{name}` is counted, and nobody can retire it")));
             }
@@ -86,7 +85,7 @@ impl Decider<'_> {
                 return Err(forbidden(format!("`{name}` may have ballots: cancel it, and it is retired by itself")));
             }
         }
-        if self.has_rules(kind, BOX) {
+        if kind.has(BOX) {
             self.check_needs_no_ballots(text(kind, record, ballot_box::ROUND.key))?;
         }
         Ok(())
@@ -95,16 +94,10 @@ impl Decider<'_> {
     /// Allows only the `ideas` service to compute the ballot of a voting round. A step that forwards a service's output
     /// from another shard is also allowed, because only built-in services send those.
     pub(super) fn check_may_derive(&self, step: &message::StepService, kind: &Kind) -> Result<(), Failure> {
-        if self.has_rules(kind, ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
+        if kind.has(ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
             return Err(forbidden("only the service `ideas` derives the ballot of a round"));
         }
         Ok(())
-    }
-
-    /// Whether the voting rules apply to `kind`: it must have the attribute `key`, and the cluster version must be one
-    /// in which all nodes state whether a request comes from the citizens' web portal.
-    fn has_rules(&self, kind: &Kind, key: AttributeKey) -> bool {
-        kind.has(key) && self.catalog.knows(HAND_BACK_VERSION)
     }
 
     /// Checks a change of a voting round's status. If the change revives a cancelled round, returns the slots of its

@@ -18,7 +18,6 @@ use kvarter_conventions::{DEV_EUI_LABEL, NAME_PART_BYTES_MAX, one_of_kind, senso
 use crate::message::{self, ExchangeSensor, Failure, FailureReason, Sensor, fact, shard_reply::Reply};
 use crate::twins::decide::Decider;
 use crate::twins::reading::Reading;
-use crate::version::CORRECTIONS_VERSION;
 use crate::{Attribute, Class, Description, Kind, Summary, TwinRef};
 
 /// Maximum number of ids of replaced sensors that a twin remembers; beyond that, the oldest is dropped. The limit
@@ -74,7 +73,7 @@ impl Decider<'_> {
             if request.correct { self.corrected(twin, kind, request)? } else { self.exchanged(twin, kind, request)? };
         let device = twin.number();
         if !request.dry_run && sensor != twin.sensor().cloned().unwrap_or_default() {
-            let described = with_sensor(twin, self.storable(sensor));
+            let described = with_sensor(twin, Self::storable(sensor));
             self.push(described);
             totals.iter().for_each(|total| self.store_corrected_total(total));
         }
@@ -144,10 +143,7 @@ impl Decider<'_> {
             let Some(corrected) = self.corrected_counter(twin, attribute, request)? else { continue };
             sensor.counters.insert(attribute.name.clone(), corrected.counter);
             sensor.provisional_swap = None;
-            // Before cluster version 12, the corrected counts apply only to later readings.
-            if let Some((total, wrong)) = corrected.total
-                && self.catalog.knows(CORRECTIONS_VERSION)
-            {
+            if let Some((total, wrong)) = corrected.total {
                 totals.push(Reading {
                     device: twin.number(),
                     attribute: attribute.number.to_message(),

@@ -22,7 +22,6 @@ use crate::twins::state::desired_values::DesiredValue;
 use crate::twins::state::items::SERVICE_ITEM_BYTES_MAX;
 use crate::twins::state::services::OLD_MODE_ACTIVE;
 use crate::twins::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
-use crate::version::{GUARDS_VERSION, PROBLEMS_VERSION, PROGRAMS_VERSION, SERVICE_TIMES_VERSION};
 use crate::{AttributeNumber, DeviceNumber, Priority};
 use kvarter_control::{STATE_BYTES_MAX, Value, listed};
 
@@ -65,8 +64,7 @@ impl Decider<'_> {
         self.inherit_settings(number);
         self.keep_former_limits(number, &kind, &step.name);
         let mode = setting::mode(&kind, self.scratch.device(number));
-        let is_guarded =
-            !kind.inputs.is_empty() && self.catalog.knows(GUARDS_VERSION) && !self.catalog.runs_inside(&kind.name);
+        let is_guarded = !kind.inputs.is_empty() && !self.catalog.runs_inside(&kind.name);
         let guard =
             if is_guarded { Guard::new(&self.scratch, self.catalog, &kind, step, mode) } else { Guard::default() };
         if let Some(program) = &mut program {
@@ -87,7 +85,7 @@ impl Decider<'_> {
             state: step.state.clone(),
             items: [&step.items[..], &guard.items].concat(),
             steers: mode == Mode::Automatic,
-            timed: self.catalog.knows(SERVICE_TIMES_VERSION),
+            timed: true,
             is_removed: false,
             program: program.map(Box::new),
         }));
@@ -112,10 +110,9 @@ impl Decider<'_> {
             let advice =
                 if steered { String::new() } else { advice(step, |twin, name| self.is_personal_in(step, twin, name)) };
             metrics.push((ADVICE_NUMBER, Value::Text(advice.into())));
-            let attribute = kind.refused_attribute().filter(|_| self.catalog.knows(SERVICE_TIMES_VERSION));
-            metrics.extend(attribute.map(|attribute| (attribute.number, Value::Text(complaint.into()))));
+            metrics.extend(kind.refused_attribute().map(|attribute| (attribute.number, Value::Text(complaint.into()))));
         }
-        metrics.extend(self.problem(step, &kind));
+        metrics.extend(Self::problem(step, &kind));
         guard.explain(&mut metrics);
         self.finish_trials(&reported);
         reported.extend(metrics.into_iter().map(|(attribute, value)| (number, attribute, value)));
@@ -140,7 +137,7 @@ impl Decider<'_> {
         if !settings.is_empty() {
             self.change_desired(twin, &settings, &[]);
         }
-        self.store_program(service, Some(program));
+        self.store_program(service, program);
     }
 
     /// Returns a corrected copy of a built-in service's step, if devices were renamed after the service had decided.
@@ -200,25 +197,18 @@ impl Decider<'_> {
         let number = self.service_twin(step, kind)?;
         self.inherit_settings(number);
         let record = self.scratch.service(&step.name);
-        if self.catalog.knows(PROGRAMS_VERSION) {
-            let mut program = record.map(|record| record.program.clone()).unwrap_or_default();
-            program.failures = program.failures.saturating_add(1);
-            self.store_program(&step.name, Some(program));
-        } else if record.is_none() {
-            self.store_program(&step.name, None);
-        }
+        let mut program = record.map(|record| record.program.clone()).unwrap_or_default();
+        program.failures = program.failures.saturating_add(1);
+        self.store_program(&step.name, program);
         let mode = setting::mode(kind, self.scratch.device(number));
         let mut reported = vec![(number, crate::kind::MODE_NUMBER, Value::Text(mode.name().into()))];
-        reported.extend(self.problem(step, kind).map(|(attribute, value)| (number, attribute, value)));
+        reported.extend(Self::problem(step, kind).map(|(attribute, value)| (number, attribute, value)));
         self.record_derived(&reported, self.now.0);
         self.doubt_results(&step.name);
         Ok(Reply::ServiceStepTaken(message::ServiceStepTaken::default()))
     }
 
-    fn problem(&self, step: &message::StepService, kind: &Kind) -> Option<(AttributeNumber, Value)> {
-        if !self.catalog.knows(PROBLEMS_VERSION) {
-            return None;
-        }
+    fn problem(step: &message::StepService, kind: &Kind) -> Option<(AttributeNumber, Value)> {
         Some((kind.problem_attribute()?.number, step.problem.as_deref()?.into()))
     }
 

@@ -10,7 +10,6 @@ use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::twins::decide::readings::CLOCK_MIN_US;
 use crate::twins::decide::{Decider, Effect};
 use crate::twins::state::Stream;
-use crate::version::{BINDINGS_VERSION, HAND_BACK_VERSION, SESSIONS_VERSION};
 use crate::{ConnectionNumber, DeviceNumber, StreamId, TwinRef};
 
 /// Maximum number of devices that one request attaches.
@@ -35,19 +34,15 @@ const ISSUED_AHEAD_MAX_US: i64 = 10 * MINUTE_US;
 impl Decider<'_> {
     pub(super) fn open_stream(&mut self, request: &message::OpenStream, rights: &Rights) -> Result<Reply, Failure> {
         let id = stream_id(&request.stream)?;
-        let has_bindings = self.catalog.knows(BINDINGS_VERSION);
         let mut stored_rights =
             (!rights.allows_for_all_twins(Permission::Report)).then(|| rights.only(Permission::Report));
-        if has_bindings && let Some(stored) = &mut stored_rights {
+        if let Some(stored) = &mut stored_rights {
             stored.gateway_client.clone_from(&rights.gateway_client);
         }
-        let gateway = if has_bindings { request.gateway.as_str() } else { "" };
-        let is_connector = has_bindings && request.is_connector;
         if request.client.is_empty() || request.client.len() > CLIENT_BYTES_MAX {
             return Err(Failure::invalid("client", format!("a client's name has 1 to {CLIENT_BYTES_MAX} bytes")));
         }
-        let hand_back =
-            if self.catalog.knows(HAND_BACK_VERSION) { request.hand_back() } else { message::HandBack::Unspecified };
+        let hand_back = request.hand_back();
         let (totals, is_fresh) = match self.scratch.stream(id) {
             Some(stream) if *stream.client != *request.client => {
                 let text = format!("stream {id} belongs to another client");
@@ -59,7 +54,7 @@ impl Decider<'_> {
             Some(stream) => {
                 let is_same = stream.node.0 == request.node && stream.connection.0 == request.connection;
                 let is_unchanged = stream.rights.as_deref() == stored_rights.as_ref() && stream.hand_back == hand_back;
-                let is_named = *stream.gateway == *gateway;
+                let is_named = *stream.gateway == *request.gateway;
                 let is_here = stream.is_open && is_same && is_unchanged && is_named;
                 let unused_us = self.now.0.saturating_sub(stream.used_us);
                 (stream.totals, is_here && unused_us < self.stream_age_max_us() / REFRESH_PART)
@@ -82,8 +77,8 @@ impl Decider<'_> {
                 connection: request.connection,
                 rights: stored_rights,
                 hand_back: hand_back.into(),
-                gateway: gateway.to_owned(),
-                is_connector,
+                gateway: request.gateway.clone(),
+                is_connector: request.is_connector,
             }));
             self.detach_foreign(id, self.attached(id).iter().copied());
             self.activate_attached(&self.attached(id));
@@ -216,8 +211,8 @@ impl Decider<'_> {
             .collect();
         if !opened.is_empty() {
             let device = opened.iter().map(|number: &DeviceNumber| number.0).collect();
-            let (stream, keeps_earlier) = (request.stream.clone(), self.catalog.knows(SESSIONS_VERSION));
-            self.push(fact::Fact::SessionsOpened(message::SessionsOpened { stream, device, keeps_earlier }));
+            let stream = request.stream.clone();
+            self.push(fact::Fact::SessionsOpened(message::SessionsOpened { stream, device, keeps_earlier: true }));
             opened.retain(|number| self.has_work(*number));
             self.effects.extend(opened.into_iter().map(Effect::Activate));
         }

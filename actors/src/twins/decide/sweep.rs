@@ -7,7 +7,6 @@
 use crate::message::{self, fact};
 use crate::twins::decide::{Decider, Effect, outdated_services};
 use crate::twins::state::CommandState;
-use crate::version::FREED_PAGES_VERSION;
 
 impl Decider<'_> {
     /// Expires commands, gateway streams, desired values and records. Also deletes the stored outcomes of old commands
@@ -42,7 +41,7 @@ impl Decider<'_> {
         let over: Vec<_> = self.scratch.twins_over(self.confirmed).take(facts_max).map(|(device, _)| device).collect();
         over.iter().for_each(|device| self.end_twin_unless_kept_longer(*device));
         let has_forgotten = over.iter().any(|device| self.scratch.twin(*device).is_none());
-        if has_forgotten && self.catalog.knows(FREED_PAGES_VERSION) {
+        if has_forgotten {
             self.push(fact::Fact::PagesFreed(message::PagesFreed {}));
         }
         let streams: Vec<_> = self

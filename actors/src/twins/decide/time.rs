@@ -9,7 +9,6 @@ use crate::message::{self, ExpiredHold, fact};
 use crate::twins::decide::Decider;
 use crate::twins::state::desired_values::{DesiredValue, Place};
 use crate::twins::state::twins::Twin;
-use crate::version::TURN_BACK_VERSION;
 use crate::{Class, DeviceNumber};
 
 const SWEEP_DELAY_MAX_US: i64 = 5 * MINUTE_US;
@@ -32,11 +31,7 @@ impl Decider<'_> {
     /// for a limited time. A value that an undo restores keeps its original timestamp.
     pub(super) fn set_us(&self, device: DeviceNumber, desired: &DesiredValue) -> i64 {
         let is_hold = desired.is_order() && desired.until_us.is_some() && !self.is_personal(device, desired);
-        if is_hold && desired.set_us == 0 && self.catalog.knows(TURN_BACK_VERSION) {
-            self.now.0
-        } else {
-            desired.set_us
-        }
+        if is_hold && desired.set_us == 0 { self.now.0 } else { desired.set_us }
     }
 
     /// Returns a note for each expired desired value among `ended` that a person had set, so that an alarm can be
@@ -57,7 +52,6 @@ impl Decider<'_> {
     }
 
     fn with_noted_holds(&self, device: DeviceNumber) -> Option<&Twin> {
-        let twin = self.scratch.twin(device)?;
-        (self.catalog.knows(TURN_BACK_VERSION) && twin.identity.class != Class::Record).then_some(twin)
+        self.scratch.twin(device).filter(|twin| twin.identity.class != Class::Record)
     }
 }

@@ -16,7 +16,6 @@ use crate::twins::decide::commands::{priority_of, sets};
 use crate::twins::decide::{Decider, check_hold};
 use crate::twins::state::CommandState;
 use crate::twins::state::desired_values::{DesiredValue, Place};
-use crate::version::VENDORS_VERSION;
 use crate::{DeviceNumber, Priority, TwinRef};
 
 const ONLY_OWN: &str = "the role `vendor` ends or replaces only what you have set, so ask an operator of the town";
@@ -48,10 +47,6 @@ impl Decider<'_> {
         }
         let twin = self.scratch.required(name)?;
         let Some(hold_max) = rights.hold_max(twin.access_target()) else { return Ok(()) };
-        if !self.catalog.knows(VENDORS_VERSION) {
-            let text = self.catalog.refusal("the role `vendor`", VENDORS_VERSION);
-            return Err(Failure::new(FailureReason::Limit, text));
-        }
         let kind = self.kind_of(twin)?;
         let steering = Steering { caller: &self.caller, rights, hold_max, twin, kind };
         match request {

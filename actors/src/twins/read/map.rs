@@ -143,7 +143,7 @@ impl<'a> Walk<'a> {
         let changes = state.changes_after(Some(LogIndex(memo.applied)))?;
         let has_grown = memo.next.is_none() && memo.next_device != state.next_device();
         let has_new_kinds = memo.documents_version != self.reader.catalog.documents_version();
-        let has_new_expectations = memo.expectations_hash != state.expectations_hash(self.reader.catalog);
+        let has_new_expectations = memo.expectations_hash != state.expectations_hash();
         if has_grown || has_new_kinds || has_new_expectations || !self.gateways.resume(&memo.gateways) {
             return None;
         }
@@ -173,7 +173,7 @@ impl<'a> Walk<'a> {
         {
             memo.applied = applied.0;
             memo.documents_version = catalog.documents_version();
-            memo.expectations_hash = state.expectations_hash(catalog);
+            memo.expectations_hash = state.expectations_hash();
             memo.next_device = state.next_device();
             memo.gateways = self.gateways.finish();
             read.memo = memo.encode_to_vec().into();

@@ -7,9 +7,9 @@ use kvarter_access::{Permission, Rights};
 use kvarter_conventions::{district_of_short, last_part};
 use kvarter_model::part::SUBJECT_PREFIX;
 
+use crate::StreamId;
 use crate::message::{ConnectorBinding, Departure, DeviceRegistration};
 use crate::twins::state::{Stream, TwinRef};
-use crate::{StreamId, version_11};
 
 /// The names by which connectors state these protocols.
 pub(crate) const MODBUS: &str = "modbus";
@@ -19,6 +19,17 @@ const MQTT: &str = "mqtt";
 pub(crate) const OCPP: &str = "ocpp";
 
 impl ConnectorBinding {
+    /// Whether `stream` belongs to the connector that this binding names, whichever client has opened it.
+    pub(crate) fn names(&self, stream: &Stream) -> bool {
+        self.connector.is_empty() || (stream.is_connector && *stream.gateway == *self.connector)
+    }
+
+    /// Whether a stream that has had the device may keep it under this binding.
+    pub(crate) fn keeps_stream(&self, stream: &Stream) -> bool {
+        let has_client = self.client.is_empty() || self.has_client(&stream.client, stream.rights());
+        has_client && self.names(stream)
+    }
+
     /// Whether the address is a tag, which names a part of a plant instead of a sender. Only people choose a tag. It is
     /// compared exactly, has nothing to do with the device's sensor or name, and several devices may share it.
     pub fn has_tag(&self) -> bool {
@@ -93,7 +104,7 @@ impl<'a> TwinRef<'a> {
     /// Whether the device is bound to a connector that has neither stated its protocol nor attached the device.
     pub(crate) fn awaits_connector(self) -> bool {
         let Some(binding) = self.binding() else { return false };
-        binding.awaits_protocol() && !self.streams().any(|(_, stream)| self.is_named_by(binding, stream))
+        binding.awaits_protocol() && !self.streams().any(|(_, stream)| binding.names(stream))
     }
 
     /// Whether a connector may yet take the device's address, or a level of its topic, from the device's description.
@@ -114,17 +125,6 @@ impl<'a> TwinRef<'a> {
         *self.labels() != device.labels || route != self.route()
     }
 
-    /// Whether `stream` belongs to the connector that `binding` names, whichever client has opened it.
-    pub(crate) fn is_named_by(self, binding: &ConnectorBinding, stream: &Stream) -> bool {
-        if binding.connector.is_empty() {
-            return true;
-        }
-        if stream.is_connector {
-            return *stream.gateway == *binding.connector;
-        }
-        version_11::is_stream_of_connector(self.state, stream, &binding.connector)
-    }
-
     /// Whether `client`, which uses the name of the bound connector, may act as that connector.
     pub(crate) fn accepts_client(self, binding: &ConnectorBinding, client: &str, rights: &Rights) -> bool {
         let is_as_bound = if binding.client.is_empty() { rights.is_unrestricted } else { binding.client == client };
@@ -143,12 +143,6 @@ impl<'a> TwinRef<'a> {
             rights.is_unrestricted && !binding.connector.is_empty()
         };
         may_take_over || binding.has_client(client, rights)
-    }
-
-    /// Whether a stream that has had the device may keep it under `binding`.
-    pub(crate) fn keeps_stream(self, binding: &ConnectorBinding, stream: &Stream) -> bool {
-        let has_client = binding.client.is_empty() || binding.has_client(&stream.client, stream.rights());
-        has_client && self.is_named_by(binding, stream)
     }
 
     /// The streams to which the device is attached, whether they are open or not.

@@ -4,7 +4,6 @@ use kvarter_model::interval::{Expectation, IntervalEvidence, IntervalSource, Obs
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::twins::state::{ShardState, TwinRef, page, recent};
-use crate::version::{INTERVALS_VERSION, SILENT_HOURS_VERSION};
 use crate::{AttributeNumber, Catalog, Kind};
 
 /// A twin's peers are the twins of its kind within this many pages of its own, which were registered at about the same
@@ -96,9 +95,8 @@ impl TwinRef<'_> {
 
 impl ShardState {
     /// A hash that changes when the expected reporting intervals may change without any change to twins or kinds. It
-    /// covers the names of the shard's services, and whether the cluster version has learnt intervals and silent hours.
-    pub(crate) fn expectations_hash(&self, catalog: &Catalog) -> u64 {
-        let seed = u64::from(catalog.knows(INTERVALS_VERSION)) + u64::from(catalog.knows(SILENT_HOURS_VERSION));
-        self.services().fold(seed, |hash, service| xxh3_64_with_seed(service.name.as_bytes(), hash))
+    /// covers the names of the shard's services.
+    pub(crate) fn expectations_hash(&self) -> u64 {
+        self.services().fold(0, |hash, service| xxh3_64_with_seed(service.name.as_bytes(), hash))
     }
 }

@@ -6,7 +6,6 @@ use kvarter_conventions::{InDistrict as _, Point};
 use kvarter_schedule::{SilentHours, SilentTimes};
 
 use crate::twins::state::{ShardState, TwinRef};
-use crate::version::SILENT_HOURS_VERSION;
 use crate::{Catalog, Class, DeviceNumber};
 
 /// A shard's typical place is taken from this many devices, so that a few wrong places do not matter.
@@ -16,17 +15,15 @@ const PLACE_SEARCHED_TWINS: usize = 1_000;
 
 impl TwinRef<'_> {
     /// Whether the device has the silent hours of a solar inverter, because nobody has set others.
-    pub(crate) fn sleeps_at_night(self, catalog: &Catalog) -> bool {
-        self.kind() == kinds::Solar::NAME
-            && self.twin.identity.silent_hours().is_none()
-            && catalog.knows(SILENT_HOURS_VERSION)
+    pub(crate) fn sleeps_at_night(self) -> bool {
+        self.kind() == kinds::Solar::NAME && self.twin.identity.silent_hours().is_none()
     }
 
     /// The times at which the device may send nothing, or `None` if it is expected at all hours.
     pub(crate) fn silent_times(self, catalog: &Catalog) -> Option<SilentTimes> {
         // A replay has no stored place, and a cluster has none until its shards have been surveyed.
         let place = || self.location().or(catalog.town().place).or_else(|| self.state.typical_place());
-        if self.sleeps_at_night(catalog) {
+        if self.sleeps_at_night() {
             let place = place();
             return Some(SilentHours::of_inverter(place.is_some()).at(catalog.time_zone(), place));
         }

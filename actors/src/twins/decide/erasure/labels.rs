@@ -26,7 +26,7 @@ pub(super) fn find(state: &ShardState, request: &EraseValues) -> Vec<Finding> {
     for life in state.retired_lives() {
         search(life.last_name(), life.id, &life.labels, life.retired_us().unwrap_or(0));
     }
-    for departure in state.departures().filter(|departure| state.has_ids() && !departure.is_pending()) {
+    for departure in state.departures().filter(|departure| !departure.is_pending()) {
         search(&departure.from, 0, &departure.labels, departure.time_us);
     }
     found

@@ -11,29 +11,21 @@ use super::fields::{Fields, LABEL, PROPERTY};
 use crate::message::{DeviceLife, ListChange, ListPart, Value};
 use crate::twins::decide::Decider;
 use crate::twins::state::imports::ImportPage;
-use crate::{Attribute, DeviceNumber, Kind, UPSTREAM_LABEL, ValueRef};
+use crate::{Attribute, DeviceNumber, Kind, TwinRef, UPSTREAM_LABEL, ValueRef};
 
 impl Decider<'_> {
     /// Returns the devices whose current names must be looked up before the `changes` of the imported list in `page`
     /// can be undone: changed devices that may have moved, and devices that changed fields refer to. Returns `None` if
     /// there are none. A moved device that the import itself added is left out, because the undo does not retire it.
     pub(super) fn part_to_follow(&self, page: u32, changes: &[ListChange]) -> Option<Box<ListPart>> {
-        let has_ids = self.scratch.has_ids();
         let mut moved = Vec::new();
         let mut targets = BTreeSet::new();
         for change in changes.iter().filter(|change| change.added_digest.is_empty()) {
-            let kind = if let Some(twin) = self.scratch.device(DeviceNumber(change.device)) {
-                Some(twin.kind())
-            } else if has_ids {
+            let kind = self.scratch.device(DeviceNumber(change.device)).map(TwinRef::kind);
+            if kind.is_none() {
                 // Another device may have the name by now, so the name does not tell the kind.
                 moved.push(change.clone());
-                None
-            } else if let Some(kind) = self.kind_of_moved(&change.name) {
-                moved.push(change.clone());
-                Some(kind)
-            } else {
-                continue;
-            };
+            }
             let may_refer = |field: &str| match kind {
                 Some(kind) => self.catalog.kind(kind).is_some_and(|kind| is_reference(kind, field)),
                 None => self.catalog.kinds().any(|kind| is_reference(kind, field)),
@@ -45,24 +37,17 @@ impl Decider<'_> {
         if moved.is_empty() && targets.is_empty() {
             return None;
         }
-        let began_us = if has_ids { self.scratch.imports.page(page)?.import.began_us } else { 0 };
+        let began_us = self.scratch.imports.page(page)?.import.began_us;
         Some(Box::new(ListPart { moved, targets: targets.into_iter().collect(), began_us }))
-    }
-
-    /// Returns the kind of the device that has moved away from `name`, or else of the device that has `name` now and
-    /// has moved before. Returns `None` if there is neither.
-    fn kind_of_moved(&self, name: &str) -> Option<&str> {
-        if let Some(departure) = self.scratch.departure(name) {
-            return Some(departure.kind.as_str());
-        }
-        let twin = self.scratch.device_named(name).filter(|twin| !twin.former_names().is_empty())?;
-        Some(twin.kind())
     }
 
     /// Whether the device of `change`, whose twin is gone, may have moved rather than been retired.
     pub(super) fn may_have_moved(&self, change: &ListChange) -> bool {
         let is_retired = |life: &DeviceLife| life.is_retired && life.was_twin(&change.name, change.device);
-        self.kind_of_moved(&change.name).is_some() && !self.scratch.bearers(&change.name).lives().iter().any(is_retired)
+        let has_moved_before = |twin: TwinRef<'_>| !twin.former_names().is_empty();
+        let has_seen_move = self.scratch.departure(&change.name).is_some()
+            || self.scratch.device_named(&change.name).is_some_and(has_moved_before);
+        has_seen_move && !self.scratch.bearers(&change.name).lives().iter().any(is_retired)
     }
 
     /// Whether a device of the imported list `page` has moved, and may now be outside the list's district.

@@ -14,7 +14,6 @@ use crate::message::{self, ContinuedCounter, EarlierOffset, Sensor};
 use crate::twins::decide::Decider;
 use crate::twins::decide::readings::is_valid_and_in_range;
 use crate::twins::reading::{Reading, UNCERTAIN_OFFSET};
-use crate::version::CORRECTIONS_VERSION;
 use crate::{Attribute, AttributeNumber, DeviceNumber, Kind, ValueType};
 
 /// Maximum number of earlier offsets that a counter remembers; beyond that, the oldest is dropped. The limit exists
@@ -100,7 +99,7 @@ impl Decider<'_> {
         sensor.counters.insert(attribute.name.clone(), started);
         sensor.exchanged_us = sensor.exchanged_us.max(first.observed_us);
         sensor.awaits_meter = false;
-        let described = with_sensor(twin, self.storable(sensor));
+        let described = with_sensor(twin, Self::storable(sensor));
         self.push(described);
     }
 
@@ -108,21 +107,17 @@ impl Decider<'_> {
         if self.may_report(rights, device)
             && let Some(twin) = self.scratch.device(device)
         {
-            let described = with_sensor(twin, self.storable(sensor));
+            let described = with_sensor(twin, Self::storable(sensor));
             self.push(described);
         }
     }
 
-    /// Removes from `sensor` what the cluster version or the limit on earlier offsets does not allow to store.
-    pub(super) fn storable(&self, mut sensor: Sensor) -> Sensor {
-        sensor.awaits_meter &= self.catalog.knows(CORRECTIONS_VERSION) && !sensor.counters.is_empty();
+    /// Removes from `sensor` what need not be stored: surplus offsets, and the wait for a meter if it has no counters.
+    pub(super) fn storable(mut sensor: Sensor) -> Sensor {
+        sensor.awaits_meter &= !sensor.counters.is_empty();
         for counter in sensor.counters.values_mut() {
             let surplus = counter.earlier_offsets.len().saturating_sub(EARLIER_OFFSETS_MAX);
             counter.earlier_offsets.drain(..surplus);
-            if !self.catalog.knows(CORRECTIONS_VERSION) {
-                counter.earlier_offsets.clear();
-                counter.old_reading = None;
-            }
         }
         sensor
     }

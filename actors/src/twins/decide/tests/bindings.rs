@@ -14,7 +14,6 @@ use super::moves::relocate;
 use super::*;
 use crate::alarms::conditions::Scan;
 use crate::message::{BindingAction, BindingOutcome, BindingState, ChangeBindings, ConnectorBinding, ConnectorStatus};
-use crate::version::BINDINGS_VERSION;
 
 /// A pump outside of the roles of [`OLD`] and [`NEW`].
 const FAR: &str = "b/pump";
@@ -321,32 +320,6 @@ fn a_connector_keeps_its_devices_when_it_is_enrolled_in_edge() {
 }
 
 #[test]
-fn a_connector_of_release_0_2_0_is_recognised_by_its_own_twin() {
-    let mut shard = served();
-    let twin_of = |name: &str, connector: &str| message::DeviceRegistration {
-        labels: [("connector".to_owned(), connector.to_owned())].into(),
-        ..device(name, "connector")
-    };
-    shard.register([twin_of("a/old", "old"), twin_of("a/old-kv1", "old"), twin_of("a/old-2", "old-2")]);
-    shard.register([device("a/old-pump", "pump")]);
-    let first_devices =
-        [("a/old", true), ("a/old-kv1", true), ("a/old-2", false), ("a/older", false), ("a/old-pump", false)];
-    for (stream, (name, is_admitted)) in (10..).zip(first_devices) {
-        let released = Gateway { stream, name, is_connector: false, ..OLD };
-        assert_eq!(released.attach(&mut shard, PUMP).is_empty(), is_admitted, "{name}");
-    }
-}
-
-#[test]
-fn a_connector_of_release_0_2_0_loses_a_device_only_after_a_confirmation() {
-    let mut shard = pumps();
-    shard.bind(giving(PUMP, OLD));
-    assert_eq!(Gateway { is_connector: false, ..OLD }.attach(&mut shard, PUMP), "");
-    assert_eq!(shard.bind(giving(PUMP, NEW)), BindingState::Unconfirmed);
-    assert_eq!(shard.stream_of(PUMP), Some(OLD.stream));
-}
-
-#[test]
 fn a_first_binding_needs_an_engineer_and_a_change_also_an_operator() {
     let mut shard = pumps();
     assert_eq!(shard.bind_as(&["operator"], giving(PUMP, OLD)), BindingState::Refused);
@@ -620,39 +593,14 @@ fn a_snapshot_keeps_a_handover_the_revision_and_what_a_stream_has_stated() {
 }
 
 #[test]
-fn nothing_of_bindings_is_stored_or_asked_before_their_version() {
-    let mut shard = pumps();
-    shard.catalog = shard.catalog.clone().at(BINDINGS_VERSION - 1, 0);
-    for gateway in [OLD, NEW] {
-        assert_eq!(gateway.attach(&mut shard, PUMP), "");
-        let stream = shard.state.stream(StreamId(gateway.stream)).unwrap();
-        assert!(stream.gateway.is_empty() && !stream.is_connector && !stream.rights().may_have_bound_devices());
-    }
-    assert_eq!(found(&shard), []);
-
-    let listing =
-        |filter| Request::ListTwins(message::ListTwins { filter: Some(Box::new(filter)), ..Default::default() });
-    for request in [
-        Request::ChangeBindings(giving(PUMP, OLD)),
-        Request::ChangeBindings(ChangeBindings { dry_run: true, ..giving(PUMP, OLD) }),
-        Request::ReadBindingRevision(message::ReadBindingRevision {}),
-        listing(message::TwinFilter { connector: OLD.name.into(), ..Default::default() }),
-        listing(message::TwinFilter { sensor_keys: vec![ADDRESS.into()], ..Default::default() }),
-        listing(message::TwinFilter { points: vec![7], ..Default::default() }),
-    ] {
-        assert_eq!(request.properties().version, BINDINGS_VERSION, "{request:?}");
-    }
-}
-
-#[test]
 fn after_an_upgrade_a_connector_claims_what_only_its_client_has_served() {
     let mut shard = Shard::with("pump", &[PUMP, "a/shared"]);
-    shard.catalog = shard.catalog.clone().at(BINDINGS_VERSION - 1, 0);
-    OLD.attach(&mut shard, PUMP);
-    OLD.attach(&mut shard, "a/shared");
-    VENDOR.attach(&mut shard, "a/shared");
-    OLD.close(&mut shard);
-    shard.catalog = Catalog::built_in();
+    // Releases before 0.3.0 stored no names of streams.
+    let [old, vendor] = [OLD, VENDOR].map(|gateway| Gateway { name: "", is_connector: false, ..gateway });
+    old.attach(&mut shard, PUMP);
+    old.attach(&mut shard, "a/shared");
+    vendor.attach(&mut shard, "a/shared");
+    old.close(&mut shard);
     assert_eq!(OLD.claim(&mut shard, PUMP), BindingState::Done);
     assert_eq!(OLD.claim(&mut shard, "a/shared"), BindingState::Contested);
     assert_eq!(shard.stream_of("a/shared"), Some(VENDOR.stream));

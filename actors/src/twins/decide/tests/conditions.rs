@@ -372,7 +372,7 @@ fn the_condition_of_overdue_reports_counts_them() {
 }
 
 #[test]
-fn an_alarm_keeps_all_labels_of_its_device_once_every_node_accepts_them() {
+fn an_alarm_keeps_all_labels_of_its_device() {
     let longest_key = |number| format!("{}{number}", "k".repeat(crate::LABEL_KEY_BYTES_MAX - 1));
     let labels = (0..crate::LABELS_MAX).map(|number| (longest_key(number), "port".to_owned())).collect();
     let mut shard = Shard::new();
@@ -389,7 +389,4 @@ fn an_alarm_keeps_all_labels_of_its_device_once_every_node_accepts_them() {
     }
     assert_eq!(*shard.state.device_named("a/alarm").unwrap().labels(), labels);
     assert!(shard.state.device_named("a/other").is_none());
-
-    shard.catalog = shard.catalog.clone().at(crate::version::COPIED_LABELS_VERSION - 1, 0);
-    assert_eq!(crate::check_labels(&conditions(&shard)[0].labels), Ok(()));
 }

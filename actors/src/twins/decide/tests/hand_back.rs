@@ -231,16 +231,6 @@ fn a_release_that_is_not_confirmed_raises_an_alarm() {
     }
 }
 
-#[test]
-fn while_there_are_older_programs_a_release_is_sent_once_and_not_stored() {
-    let mut shard = shard(HandBack::Confirmed);
-    shard.catalog = shard.catalog.clone().at(9, 1);
-    shard.patch(hold(PUMP, 30.0, Priority::Operator, 0));
-    let [decision] = shard.ask_together([Request::PatchDesired(release(PUMP, Priority::Operator))]);
-    assert!(matches!(decision.effects[0], Effect::Released { device: DeviceNumber(0), .. }), "{decision:?}");
-    assert_eq!(sent(&shard), []);
-}
-
 /// What would be sent to the device with this number, also after its retirement.
 fn pending_after_retirement(shard: &Shard, device: u32) -> Option<PendingDeliveries> {
     let twin = shard.state.recipient(DeviceNumber(device))?;
@@ -334,12 +324,8 @@ fn a_retirement_keeps_earlier_releases_and_releases_a_command_that_may_have_been
 }
 
 #[test]
-fn a_retired_twin_keeps_nothing_if_it_was_not_held_or_the_cluster_has_version_11() {
+fn a_retired_twin_keeps_nothing_if_it_was_not_held() {
     let mut shard = shard(HandBack::Confirmed);
     shard.ask(retire(LAMP));
     assert_eq!(pending_after_retirement(&shard, 1), None);
-    shard.catalog = shard.catalog.clone().at(11, 1);
-    shard.patch(hold(PUMP, 80.0, Priority::Operator, 0));
-    shard.ask(retire(PUMP));
-    assert_eq!(pending_after_retirement(&shard, 0), None);
 }

@@ -120,14 +120,6 @@ fn the_hold_time_of_a_command_counts_from_its_success() {
         shard.ask(acknowledge(0, id, 1));
         assert_eq!(until_us(&shard), hours.map(|hours| shard.now.0 + hours * HOUR_US), "{id}");
     }
-    // Older nodes would ignore the time for which a command's value should stay in force. Until they are upgraded, a
-    // command that states this time is refused, and one that uses the kind's default sets its value without an end.
-    let versions = [None, Some(0), Some(1)].map(|hold_ms| order("version", hold_ms).properties().version);
-    assert_eq!(versions, [1, 1, 8]);
-    shard.catalog = shard.catalog.clone().at(7, 1);
-    shard.ask(order("upgrade", Some(0)));
-    assert_eq!(shard.state.device_named("a/lamp-0").unwrap().command("upgrade").unwrap().hold_ms, 0);
-    shard.catalog = Catalog::built_in();
     let unlock = |hold_ms| {
         let (action, arguments) = ("unlock_connector".to_owned(), Vec::new());
         let command = dimming("a/plug", "unlock", 0.0, 0);

@@ -6,7 +6,6 @@ use kvarter_model::interval::{IntervalSource, SET_MAX_S};
 use super::conditions::attached;
 use super::*;
 use crate::alarms::conditions::{Notes, Scan};
-use crate::version::INTERVALS_VERSION;
 
 /// Submits a reading for each pair of device and attribute in `sources`, and then advances the time by `wait_us`.
 fn report(shard: &mut Shard, sources: &[(u32, u16)], wait_us: i64) {
@@ -208,15 +207,6 @@ fn a_solar_plant_learns_its_interval_only_while_no_service_steers_it() {
     let step = message::StepService { name: "a/grid".into(), kind: "grid".into(), ..Default::default() };
     super::commands::taken(&mut shard, step);
     assert_expected(&shard, "a/roof", 300, IntervalSource::Steering);
-}
-
-#[test]
-fn nothing_is_learnt_while_older_programs_apply_the_log() {
-    let mut shard = attached("noise", &["a/meter"]);
-    shard.catalog = Catalog::built_in().at(INTERVALS_VERSION - 1, 1);
-    (0..3).for_each(|_| report(&mut shard, &[(0, 1)], HOUR_US));
-    shard.catalog = Catalog::built_in();
-    assert_expected(&shard, "a/meter", 300, IntervalSource::Kind);
 }
 
 #[test]

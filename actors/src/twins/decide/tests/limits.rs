@@ -260,14 +260,6 @@ fn an_emergency_stops_a_pump_at_once_and_the_next_start_waits() {
 }
 
 #[test]
-fn an_emergency_waits_until_the_cluster_has_the_version() {
-    let mut shard = started_pump();
-    shard.catalog = shard.catalog.clone().at(crate::version::EMERGENCY_VERSION - 1, 0);
-    shard.ask(set(WATER_PUMP, "running", ValueRef::Boolean(false), Priority::Emergency));
-    assert!(is_running(&shard));
-}
-
-#[test]
 fn an_emergency_does_not_hasten_the_steps_of_a_large_change() {
     let mut shard = Shard::with("heat_plant", &["a/works"]);
     for (setpoint, priority) in [(70.0, Priority::Service), (80.0, Priority::Service), (90.0, Priority::Emergency)] {

@@ -138,7 +138,7 @@ fn the_old_name_leads_to_the_new_one_until_a_person_frees_it() {
     assert_eq!(source.refusal(retire(PUMP)).cause(), FailureCause::Moved);
     assert_eq!(source.register([device(PUMP, "pump")]).outcomes[0].moved.as_ref().unwrap().to, NEW);
     assert!(preview(&mut source, PUMP, NEW).is_repeated);
-    let other = depart(&mut source, LAMP, PUMP);
+    let other = depart(&mut Shard::with("luminaire", &["c/lamp"]), "c/lamp", PUMP);
     assert!(arrive(&mut source, &other)[0].refusal.contains("former name"));
 
     let stranger = [binding("engineer", Some("luminaire"), None)];

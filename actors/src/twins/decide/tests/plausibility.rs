@@ -79,17 +79,6 @@ fn an_old_uncertain_value_does_not_read_as_merely_stale() {
     assert_eq!([(0, 50.0), (1, 90.0)].map(quality_after), [4, 2]);
 }
 
-#[test]
-fn plausibility_rules_have_no_effect_while_older_nodes_are_in_the_cluster() {
-    let mut with_rule = shard_with(TANK);
-    let mut without_rule = shard_with(&TANK.replace("plausible:", "# plausible:"));
-    for shard in [&mut with_rule, &mut without_rule] {
-        shard.catalog = shard.catalog.clone().at(8, 0);
-        assert_eq!(report(shard, &each_minute(&[50.0, 99.0, 99.0])), [1, 1, 1]);
-    }
-    assert_eq!(with_rule.pages(), without_rule.pages());
-}
-
 /// Submits levels a minute apart, `size` per request, and returns their qualities. A negative level is sent as its
 /// absolute value, marked as uncertain by the gateway.
 fn report_with_doubts(shard: &mut Shard, levels: &[f64], size: usize) -> Vec<u8> {
@@ -131,9 +120,6 @@ fn a_gateway_can_call_a_value_uncertain_and_its_next_good_one_is_trusted_at_once
         }
         assert_eq!(report_with_doubts(&mut shard_with(TANK), &[50.0, 75.0, -75.0, 75.0], size), [1, 2, 2, 2]);
     }
-    let mut older = shard_with(TANK);
-    older.catalog = older.catalog.clone().at(9, 0);
-    assert_eq!(report_with_doubts(&mut older, &[50.0, -50.0], 9), [1]);
 }
 
 fn slow_tank() -> String {
@@ -147,17 +133,6 @@ fn a_pace_is_learnt_with_any_batch_size_and_survives_an_uncertain_reading() {
         let qualities = report_with_doubts(&mut shard_with(&slow_tank()), &levels, size);
         assert_eq!(qualities, [1, 1, 1, 2, 2, 1, 2, 1, 1, 1, 1, 1]);
     }
-}
-
-#[test]
-fn no_pace_is_stored_while_older_programs_are_in_the_cluster() {
-    let pages = [slow_tank(), TANK.replace("change_max: 10, ", "")].map(|kind| {
-        let mut shard = shard_with(&kind);
-        shard.catalog = shard.catalog.clone().at(10, 0);
-        report(&mut shard, &each_minute(&[[20.0; 5], [40.0; 5]].concat()));
-        shard.pages()
-    });
-    assert_eq!(pages[0], pages[1]);
 }
 
 proptest! {

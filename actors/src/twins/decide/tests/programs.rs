@@ -113,15 +113,6 @@ fn the_settings_of_a_service_are_never_those_of_a_twin_of_another_kind() {
 }
 
 #[test]
-fn no_lease_is_kept_while_an_older_program_may_lead() {
-    let mut shard = shard_in("advise");
-    shard.catalog = shard.catalog.clone().at(10, 0);
-    let before = shard.state.service(NAME).unwrap().program.clone();
-    assert!(is_taken(&mut shard, step_of("first", 0)) && is_taken(&mut shard, step_of("second", 0)));
-    assert_eq!(shard.state.service(NAME).unwrap().program, before);
-}
-
-#[test]
 fn a_silent_program_raises_an_alarm_and_loses_its_devices_if_it_took_a_lease() {
     for (holder, held) in [("copy", 0), ("", 2)] {
         let mut shard = shard_in("automatic");

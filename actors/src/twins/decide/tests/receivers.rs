@@ -131,22 +131,3 @@ fn the_erasure_of_an_address_is_repeated_when_a_backup_of_a_released_version_is_
         assert!(!has(&restored, "example.org"), "{is_separated_first}");
     }
 }
-
-#[test]
-fn a_raw_patch_stores_a_selection_in_a_rota_only_from_cluster_version_12_on() {
-    let plan = |more: &str| format!(r#"{{"receivers":["anna"],"first_day":"2027-01-04","handover":"08:00"{more}}}"#);
-    for selection in [r#","selection":{"systems":["water"]}"#, r#","selection":{}"#] {
-        let mut shard = Shard::new();
-        shard.catalog = shard.catalog.clone().at(11, 1);
-        shard.ask(register([record("rota-water", "rota", "", &[("status", "active"), ("dutyPlan", &plan(""))])]));
-        let mut patch = setting("city/rota-water", "dutyPlan=replaced");
-        patch.set[0].value = Some(ValueRef::Text(&plan(selection)).to_message());
-
-        let failure = shard.refusal(Request::PatchDesired(patch.clone()));
-        assert!(failure.message.contains("selections of rotas"), "{}", failure.message);
-
-        shard.catalog = shard.catalog.clone().at(12, 1);
-        shard.patch(patch);
-        assert_eq!(text(&shard, "city/rota-water", "dutyPlan"), plan(selection));
-    }
-}

@@ -64,19 +64,13 @@ fn records_and_devices_are_counted_separately_in_a_district() {
 }
 
 #[test]
-fn pages_of_forgotten_twins_stay_until_every_program_deletes_them() {
+fn pages_of_forgotten_twins_are_deleted() {
     let mut shard = Shard::new();
-    let forget = |shard: &mut Shard, lamps: u32| {
-        for _ in 0..lamps {
-            shard.ask_together([register([device("a/lamp", "luminaire")]), retire("a/lamp")]);
-        }
-        shard.sweep_after(DAY);
-        shard.pages().len()
-    };
-    shard.catalog = Catalog::built_in().at(8, 1);
-    assert_eq!(forget(&mut shard, 64), 6, "the header, one page of twins and four of readings");
-    shard.catalog = Catalog::built_in().at(9, 1);
-    assert_eq!(forget(&mut shard, 1), 1);
+    for _ in 0..65 {
+        shard.ask_together([register([device("a/lamp", "luminaire")]), retire("a/lamp")]);
+    }
+    shard.sweep_after(DAY);
+    assert_eq!(shard.pages().len(), 1, "only the header is left");
     shard.ask(register([device("a/lamp", "luminaire")]));
     assert_eq!(shard.state.find("a/lamp"), Some(DeviceNumber(65)), "no number is used again");
 }

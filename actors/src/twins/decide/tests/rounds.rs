@@ -210,10 +210,3 @@ fn a_cancellation_time_far_from_the_confirmed_time_is_refused() {
         assert!(shard.error_of_portal(ROUND, &dating).contains("the portal's clock"));
     }
 }
-
-#[test]
-fn a_portal_counts_through_older_nodes_during_an_upgrade() {
-    let mut shard = voting();
-    shard.catalog = Catalog::built_in().at(9, 1);
-    assert_eq!(shard.error_of_patch(ROUND, "status=counted,winners=a"), "");
-}

@@ -47,8 +47,6 @@ fn a_schedule_that_cannot_work_is_refused_however_it_is_written() {
         let refusal = shard.error_as(&[binding("admin", None, None)], request);
         assert!(refusal.contains(error) && shard.facts.facts.is_empty(), "{error}: {refusal}");
     }
-    shard.catalog = Catalog::built_in().at(9, 1);
-    assert!(shard.error_as(&[binding("admin", None, None)], put(RECORD, LAMPS)).contains("cluster version 10"));
 }
 
 #[test]

@@ -101,14 +101,10 @@ fn refusals_for_a_held_or_recently_retired_device_are_transient() {
 #[test]
 fn a_service_twin_shows_whether_it_runs_and_when_it_last_stepped() {
     let mut shard = Shard::with_lamps(1);
-    let newer = shard.catalog.clone();
-    shard.catalog = newer.clone().at(7, 0);
     taken(&mut shard, quiet(1));
-    assert_eq!(seen(&shard).stepped_us, 0, "older programs would keep another state");
     set_mode(&mut shard, "automatic");
     taken(&mut shard, quiet(2));
     assert_eq!((seen(&shard).stepped_us, seen(&shard).running), (shard.now.0, true));
-    shard.catalog = newer;
     set_mode(&mut shard, "advise");
     shard.now.0 += 5;
     taken(&mut shard, quiet(3));

@@ -7,7 +7,6 @@ use super::moves::relocate;
 use super::*;
 use crate::alarms::conditions::{Notes, Scan};
 use crate::town::TownSettings;
-use crate::version::SILENT_HOURS_VERSION;
 
 const NORMAL: u32 = 1;
 const NO_CONTACT: u32 = 4;
@@ -114,9 +113,6 @@ fn an_inverter_sleeps_by_the_sun_at_its_own_place_or_else_that_of_the_town() {
             twin(shard, "a/inverter").reporting.unwrap().is_in_silent_hours
         };
         assert_eq!([9, 10, 12, 13].map(|hour| is_asleep(&mut shard, hour)), [true, false, false, true]);
-        shard.catalog = Catalog::built_in().at(SILENT_HOURS_VERSION - 1, 1);
-        assert!(!is_asleep(&mut shard, 1));
-        shard.catalog = Catalog::built_in();
         assert_eq!(set(&mut shard, "a/inverter", "solar", "never"), "");
         assert!(!is_asleep(&mut shard, 1));
     }

@@ -306,18 +306,6 @@ fn a_device_that_is_registered_again_is_attached_to_the_streams_of_its_name() {
     assert_eq!(reached(&shard, 1), [3]);
 }
 
-#[test]
-fn a_device_has_one_session_while_older_programs_follow_the_shard() {
-    let mut shard = Shard::with_lamps(1);
-    shard.catalog = Catalog::built_in().at(7, 0);
-    shard.ask(open_by(2, 3, 1));
-    shard.ask(attach(1, &["a/lamp-0"]));
-    shard.ask(attach(2, &["a/lamp-0"]));
-    shard.ask(close_by(2, 3, 1));
-    let lamp = shard.state.device_named("a/lamp-0").unwrap();
-    assert_eq!((lamp.twin.sessions().collect::<Vec<_>>(), lamp.connectivity().0), (vec![StreamId(2)], false));
-}
-
 proptest! {
     /// Gateways connect, disconnect and expire in any order; leaders change, and replicas are restored from their
     /// pages.

@@ -71,8 +71,6 @@ fn a_trial_that_cannot_work_is_refused() {
     }
     set_mode(&mut shard, "advise");
     assert_refused(&mut shard, start(RECORD, &valid), "the mode `automatic`");
-    shard.catalog = Catalog::built_in().at(9, 1);
-    assert_refused(&mut shard, start(RECORD, &valid), "cluster version 10");
 }
 
 #[test]

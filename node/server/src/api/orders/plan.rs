@@ -57,7 +57,7 @@ pub(super) async fn select(caller: &Caller, mut plan: OrderPlan) -> Result<Selec
     } else {
         return Err(status::invalid("devices", "give either devices, or `parent` and `filter`"));
     }
-    selected.labels = LabelLimits::of_copies(&catalog).fit(selected.labels);
+    selected.labels = LabelLimits::COPIED.fit(selected.labels);
     let declared = wave::kind_named(&catalog, &plan.kind)?.command(&plan.action);
     selected.preview.undoable = declared.is_some_and(|declared| !declared.sets.is_empty());
     selected.preview.plan = Some(plan);
