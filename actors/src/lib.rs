@@ -10,6 +10,7 @@ extern crate self as kvarter_actors;
 
 mod alarms;
 pub mod kind_changes;
+mod migration;
 mod records;
 pub mod recovery;
 pub mod replay;
@@ -17,7 +18,6 @@ mod runtime;
 mod scheduler;
 mod service;
 mod twins;
-mod version_11;
 
 pub use alarms::conditions::{CountsByName, TownHealth};
 pub use jiff::tz::TimeZone;

@@ -27,7 +27,6 @@ mod drill_tests;
 mod event_time;
 pub(crate) mod instance;
 pub(crate) mod listed_twins;
-pub(crate) mod migration;
 #[cfg(test)]
 mod move_tests;
 mod placement;
@@ -36,7 +35,7 @@ mod reader_actor;
 pub(crate) mod router;
 mod step;
 #[cfg(test)]
-mod test_harness;
+pub(crate) mod test_harness;
 mod trial;
 mod warnings;
 

@@ -13,7 +13,7 @@ use crate::message::{self, Failure, FailureReason, LogPosition, shard_reply::Rep
 use crate::runtime::city::{CallContext, Inner};
 use crate::service::ListedTwins;
 use crate::twins::decide::STEP_PARTS_MAX;
-use crate::{Bearers, CITY, Catalog, City, Criticality, Priority};
+use crate::{Bearers, CITY, Catalog, City, Criticality};
 
 /// Maximum staleness of listed twins. Allowing some staleness lets any replica answer.
 pub(super) const STALENESS_MAX_MS: u32 = 10_000;

@@ -14,7 +14,7 @@ use prost::Message;
 
 use crate::service::city_router::CityBatch;
 use crate::service::problems::Problems;
-use crate::service::{FIRST_SHARD, step};
+use crate::service::step;
 use crate::{CITY, Catalog, message};
 
 /// Maximum age at which a decision's desired values are sent to the shards again. Older values are out of date, and

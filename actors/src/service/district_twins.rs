@@ -7,7 +7,8 @@ use kvarter_control::{
 };
 use kvarter_conventions::{HolderKind, district_of_short};
 
-use crate::service::{migration, quality, role};
+use crate::migration::safe_defaults;
+use crate::service::{quality, role};
 use crate::twins::setting;
 use crate::twins::state::desired_values::{Bound, DesiredValue};
 use crate::{Attribute, Catalog, DeviceNumber, Priority, ShardState, TwinRef};
@@ -127,7 +128,7 @@ impl Twins for DistrictTwins<'_> {
     fn default_value(&self, kind: &str, attribute: &str) -> Option<ValueRef<'_>> {
         let stored = self.catalog.kind(kind)?;
         let default = setting::default(stored, self.service, attribute).or_else(|| {
-            let limits = migration::limits_in_use(self.state, stored, self.service);
+            let limits = safe_defaults::limits_in_use(self.state, stored, self.service);
             limits.iter().find(|(name, _)| *name == attribute).map(|(_, value)| value)
         });
         // A service decides once before its first step creates the twin that inherits the town's values.

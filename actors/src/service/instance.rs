@@ -1,7 +1,6 @@
 //! An instance of a service in one district, which processes events and makes decisions. Pure. The module `stored` has
 //! its stored state, and `steps` builds the steps that it commits.
 
-mod first_release;
 mod steps;
 mod stored;
 

@@ -15,29 +15,29 @@ use crate::twins::request::samples;
 use crate::{Catalog, Decider, Limits, ShardState, TwinValue};
 
 /// The name of the twin of the service under test, whose kind must be `lighting`.
-pub(super) const SERVICE: &str = "a/lighting";
+pub(crate) const SERVICE: &str = "a/lighting";
 
-pub(super) struct TestShard {
-    pub(super) state: ShardState,
-    pub(super) log: Vec<message::Facts>,
-    pub(super) catalog: Catalog,
-    pub(super) now: Timestamp,
-    pub(super) confirmed: Time,
-    pub(super) router: Router,
-    pub(super) instance: Option<Instance>,
+pub(crate) struct TestShard {
+    pub(crate) state: ShardState,
+    pub(crate) log: Vec<message::Facts>,
+    pub(crate) catalog: Catalog,
+    pub(crate) now: Timestamp,
+    pub(crate) confirmed: Time,
+    pub(crate) router: Router,
+    pub(crate) instance: Option<Instance>,
     /// Whether the shard may refuse steps, or parts of them, without failing the test.
-    pub(super) may_fail: bool,
+    pub(crate) may_fail: bool,
     definition: Definition,
     sequence: u64,
 }
 
 impl TestShard {
     /// Creates a shard with the service `S` in advisory mode, for a district `a` that has no devices yet.
-    pub(super) fn new<S: Service>() -> Self {
+    pub(crate) fn new<S: Service>() -> Self {
         Self::of(Definition::of::<S>())
     }
 
-    pub(super) fn of(definition: Definition) -> Self {
+    pub(crate) fn of(definition: Definition) -> Self {
         let state = ShardState::default();
         let mut shard = Self {
             router: Router::new(vec![definition.clone()], &state, LogIndex(0)),
@@ -56,7 +56,7 @@ impl TestShard {
     }
 
     /// Like `new`, but the service is in automatic mode.
-    pub(super) fn automatic<S: Service>() -> Self {
+    pub(crate) fn automatic<S: Service>() -> Self {
         let automatic = |kind: &std::sync::Arc<Kind>| {
             let mut kind = Kind::clone(kind);
             if kind.name == "lighting" {
@@ -67,7 +67,7 @@ impl TestShard {
         Self { catalog: Catalog::built_in().kinds().map(automatic).collect(), ..Self::new::<S>() }
     }
 
-    pub(super) fn ask(&mut self, request: Request) -> Reply {
+    pub(crate) fn ask(&mut self, request: Request) -> Reply {
         let limits = Limits::default();
         let mut decider = Decider::new(&self.state, &self.catalog, &limits, self.now);
         let decision = decider.decide(&ShardRequest::new(ShardId(1), request)).expect("a change");
@@ -78,7 +78,7 @@ impl TestShard {
         decision.reply_at(self.applied())
     }
 
-    pub(super) fn assign_ids(&mut self) {
+    pub(crate) fn assign_ids(&mut self) {
         let limits = Limits::default();
         let mut decider = Decider::new(&self.state, &self.catalog, &limits, self.now);
         decider.assign_ids();
@@ -87,7 +87,7 @@ impl TestShard {
     }
 
     /// Renames a device, or moves it to another district of this shard, without running the service.
-    pub(super) fn move_device(&mut self, from: &str, to: &str) {
+    pub(crate) fn move_device(&mut self, from: &str, to: &str) {
         self.ask(samples::moving(from, to));
         let departure = self.state.departure(from).expect("it has left its name").clone();
         if departure.is_pending() {
@@ -102,11 +102,11 @@ impl TestShard {
         self.state.apply(self.applied(), &self.log[self.log.len() - 1]);
     }
 
-    pub(super) fn applied(&self) -> LogIndex {
+    pub(crate) fn applied(&self) -> LogIndex {
         LogIndex(self.log.len() as u64)
     }
 
-    pub(super) fn register(&mut self, name: &str, kind: &str) {
+    pub(crate) fn register(&mut self, name: &str, kind: &str) {
         let reply = self.ask(samples::register([samples::device(&format!("a/{name}"), kind)]));
         let Reply::DevicesRegistered(registered) = reply else { panic!("not registered") };
         assert_eq!(registered.outcomes[0].error, "");
@@ -114,13 +114,13 @@ impl TestShard {
     }
 
     /// Reports a value of a device, runs the service, and applies its decisions.
-    pub(super) fn report(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
+    pub(crate) fn report(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
         self.observe(name, attribute, value, observed);
         self.run();
     }
 
     /// Reports a value of a device without running the service.
-    pub(super) fn observe(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
+    pub(crate) fn observe(&mut self, name: &str, attribute: &str, value: f64, observed: Timestamp) {
         let twin = self.state.device_named(&format!("a/{name}")).expect("a device");
         let attribute = self.catalog.kind(twin.kind()).and_then(|kind| kind.attribute_named(attribute));
         let attribute = attribute.expect("an attribute").number;
@@ -133,14 +133,14 @@ impl TestShard {
     }
 
     /// Passes all new log entries to the router, which sorts their changes into a batch for the service.
-    pub(super) fn read(&mut self) {
+    pub(crate) fn read(&mut self) {
         while let Some(facts) = self.log.get(usize::try_from(self.router.position().0).expect("few")) {
             self.router.read(LogIndex(self.router.position().0 + 1), facts, &self.state, &self.catalog);
         }
     }
 
     /// Lets the service process all new facts, and commits due steps.
-    pub(super) fn run(&mut self) {
+    pub(crate) fn run(&mut self) {
         loop {
             self.read();
             let Some(id) = self.instance_id() else { return };
@@ -173,7 +173,7 @@ impl TestShard {
     }
 
     /// Whether the service is due to run even though it has no new events.
-    pub(super) fn will_run(&mut self) -> bool {
+    pub(crate) fn will_run(&mut self) -> bool {
         let batch = self.router.batch(self.router.instances()[0]);
         assert!(batch.events.is_empty(), "the instance would miss these events");
         let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST, self.confirmed);
@@ -181,7 +181,7 @@ impl TestShard {
     }
 
     /// Creates a running instance of the service from the state that the shard has stored for it.
-    pub(super) fn restored(&self, id: InstanceId) -> Instance {
+    pub(crate) fn restored(&self, id: InstanceId) -> Instance {
         let ctx = ServiceContext::new(&self.state, &self.catalog, &UTC, &NO_FORECAST, self.confirmed);
         let members = self.router.members(id);
         Instance::new(self.definition.clone(), self.router.name(id), members, self.router.seen(id), ctx, self.now)
@@ -189,19 +189,19 @@ impl TestShard {
 
     /// Advances the time by 30 seconds and runs the service, so that the shard stores all changes of the service's
     /// state.
-    pub(super) fn store(&mut self) {
+    pub(crate) fn store(&mut self) {
         self.now.0 += 30 * 1_000_000;
         self.run();
     }
 
     /// Simulates a new leader: restarts the reading of the log, and restores the service from its stored state.
-    pub(super) fn restart(&mut self) {
+    pub(crate) fn restart(&mut self) {
         self.router = Router::new(vec![self.definition.clone()], &self.state, self.applied());
         self.instance = self.instance_id().map(|id| self.restored(id));
     }
 
     /// Ends desired values of services that have been inactive for too long.
-    pub(super) fn sweep_abandoned(&mut self) {
+    pub(crate) fn sweep_abandoned(&mut self) {
         let limits = Limits::default();
         let mut decider = Decider::new(&self.state, &self.catalog, &limits, self.now);
         decider.end_abandoned(0, 100);
@@ -209,12 +209,12 @@ impl TestShard {
         self.append(facts);
     }
 
-    pub(super) fn service<S: Service>(&mut self) -> &S {
+    pub(crate) fn service<S: Service>(&mut self) -> &S {
         self.instance.as_mut().expect("it runs").controller.service().downcast_ref().expect("its type")
     }
 
     /// Returns the number that the service has set as the desired value of a device's attribute.
-    pub(super) fn ordered(&self, name: &str, attribute: &str) -> Option<f64> {
+    pub(crate) fn ordered(&self, name: &str, attribute: &str) -> Option<f64> {
         let twin = self.state.device_named(&format!("a/{name}"))?;
         let number = self.catalog.kind(twin.kind())?.attribute_named(attribute)?.number;
         let desired = twin
@@ -225,18 +225,18 @@ impl TestShard {
     }
 
     /// Returns a device's first desired value in force, as a number, and the holder of that value.
-    pub(super) fn in_force(&self, name: &str) -> Option<(f64, &str)> {
+    pub(crate) fn in_force(&self, name: &str) -> Option<(f64, &str)> {
         let desired = self.state.device_named(&format!("a/{name}"))?.desired().next()?;
         Some((desired.value.as_ref().number()?, desired.holder.as_str()))
     }
 
     /// Returns the reported value of the attribute `name` of the service's own twin.
-    pub(super) fn reported(&self, name: &str) -> Option<TwinValue<'_>> {
+    pub(crate) fn reported(&self, name: &str) -> Option<TwinValue<'_>> {
         let number = self.catalog.kind("lighting")?.attribute_named(name)?.number;
         Some(self.state.device_named(SERVICE)?.reported_attribute(number)?.value)
     }
 
-    pub(super) fn problem(&self) -> &str {
+    pub(crate) fn problem(&self) -> &str {
         self.reported("problem").and_then(TwinValue::text).unwrap_or_default()
     }
 }

@@ -79,7 +79,7 @@ pub use imports::KEPT_NAMED_MAX;
 pub(crate) use limits::bounded;
 pub(crate) use personal::has_unlimited_personal;
 pub(crate) use readings::defective_devices;
-pub(crate) use receivers::RECEIVER_PREFIX;
+pub(crate) use receivers::{RECEIVER_PREFIX, address_attribute, is_of_notifier};
 pub(crate) use releases::Holders;
 pub(crate) use services::SERVICE_GONE_US;
 pub use services::STEP_PARTS_MAX;

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use kvarter_actors::CallContext;
 use kvarter_actors::message::DeviceMove;
-use kvarter_cluster::VERSION_MAX;
 use tokio::time::sleep;
 
 use super::*;

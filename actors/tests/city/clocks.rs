@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use kvarter_actors::ValueRef;
-use kvarter_cluster::{Clock as _, Jump, MetaError, ShardId, Timestamp, VERSION_MAX};
+use kvarter_cluster::{Clock as _, Jump, MetaError, ShardId, Timestamp};
 use kvarter_conventions::time::HOUR_US;
 use kvarter_testing::eventually;
 use tokio::time::{Instant, sleep};

@@ -12,8 +12,9 @@ use kvarter_conventions::{district_of_short, last_part};
 use kvarter_trial::Ledger;
 use prost::Message;
 
-use super::{Instance, Pending, first_release};
+use super::{Instance, Pending};
 use crate::message::LogPosition;
+use crate::migration::first_release;
 use crate::service::district_twins::Members;
 use crate::service::event_time::EventTime;
 use crate::service::problems::Problems;

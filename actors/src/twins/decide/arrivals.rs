@@ -8,10 +8,10 @@ use kvarter_control::MOVING_ITEMS;
 use kvarter_conventions::{DeviceId, DeviceName};
 
 use crate::message::{self, Arrival, Departure, Failure, FailureReason, MoveOutcome, fact::Fact, shard_reply::Reply};
+use crate::migration::ids::id_by_first_name;
 use crate::twins::decide::properties::Changes;
 use crate::twins::decide::{Decider, Effect};
 use crate::twins::state::recent::RecentPage;
-use crate::version_11::id_by_first_name;
 use crate::{AttributeNumber, DesiredValue, DeviceNumber, Kind, StreamId};
 
 /// A moving device that has passed the destination's checks.

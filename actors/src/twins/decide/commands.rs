@@ -87,7 +87,7 @@ impl Decider<'_> {
         self.check_is_no_order(&kind.name)?;
         let arguments = check_command(kind, &order.action, &order.arguments)?;
         let hold_ms = check_hold(kind, &order.action, order.hold_ms, priority.to_message())?;
-        check_held(self, kind, device, &order.action, priority)?;
+        check_held(kind, device, &order.action, priority)?;
         check_limits(kind, device, &self.tripped(kind, number), order)?;
         let asked = Duration::from_millis(order.timeout_ms.into());
         let timeout = if asked.is_zero() { COMMAND_TIMEOUT_DEFAULT } else { asked };
@@ -319,13 +319,7 @@ pub(crate) fn sets<'k>(kind: &'k Kind, action: &str) -> impl Iterator<Item = (&'
 
 /// Fails with `HELD` if an attribute that the command sets has a desired value of higher priority, or a schedule's
 /// value of the same priority.
-fn check_held(
-    decider: &Decider<'_>,
-    kind: &Kind,
-    device: TwinRef<'_>,
-    action: &str,
-    priority: Priority,
-) -> Result<(), Failure> {
+fn check_held(kind: &Kind, device: TwinRef<'_>, action: &str, priority: Priority) -> Result<(), Failure> {
     let held = sets(kind, action).find_map(|(_, attribute)| {
         let desired = device.desired().find(|desired| desired.attribute == attribute.number)?;
         let is_urgent = priority == Priority::Emergency && Decider::emergency_ends_pause(attribute);

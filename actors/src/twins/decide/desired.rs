@@ -230,7 +230,7 @@ impl Decider<'_> {
     /// Ends the desired values in `ended`, and sets those in `set`. An attribute that is left without any value is
     /// handed back to the device's local control. A device that is out of service gets no new values from any source,
     /// except properties.
-    pub(super) fn change_desired(
+    pub(crate) fn change_desired(
         &mut self,
         device: DeviceNumber,
         set: &[DesiredValue],

@@ -6,8 +6,8 @@
 use std::borrow::Cow;
 
 use crate::message;
+use crate::migration::addresses::has_addresses_to_separate;
 use crate::twins::decide::Decider;
-use crate::twins::decide::receivers::has_addresses_to_separate;
 use crate::twins::state::desired_values::DesiredValue;
 use crate::{Catalog, Class, DeviceNumber, Kind, ShardState, TwinRef};
 

@@ -5,7 +5,6 @@
 //! using the old name.
 
 use kvarter_access::Rights;
-use kvarter_conventions::district_of_short;
 
 use crate::message::{self, Departure, Failure, fact::Fact};
 use crate::twins::decide::Decider;

@@ -10,7 +10,7 @@ use kvarter_conventions::{DeviceName, district_of_short, last_part};
 use crate::catalog::is_built_in_service;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
-use crate::service::migration;
+use crate::migration::{first_release, safe_defaults};
 use crate::twins::decide::commands::Issuer;
 use crate::twins::decide::desired::accept_desired;
 use crate::twins::decide::doubts::Verdicts;
@@ -20,7 +20,6 @@ use crate::twins::external_inputs::{Guard, check_withdrawal};
 use crate::twins::setting;
 use crate::twins::state::desired_values::DesiredValue;
 use crate::twins::state::items::SERVICE_ITEM_BYTES_MAX;
-use crate::twins::state::services::OLD_MODE_ACTIVE;
 use crate::twins::state::{SERVICE_STATE_BYTES_MAX, ServiceRecord};
 use crate::{AttributeNumber, DeviceNumber, Priority};
 use kvarter_control::{STATE_BYTES_MAX, Value, listed};
@@ -131,7 +130,7 @@ impl Decider<'_> {
     }
 
     fn keep_former_limits(&mut self, twin: DeviceNumber, kind: &Kind, service: &str) {
-        let Some((settings, program)) = migration::conversion(&self.scratch, self.catalog, kind, service) else {
+        let Some((settings, program)) = safe_defaults::conversion(&self.scratch, self.catalog, kind, service) else {
             return;
         };
         if !settings.is_empty() {
@@ -284,8 +283,7 @@ impl Decider<'_> {
             };
         }
         DeviceName::from_short(&step.name).map_err(|error| Failure::invalid("name", error.to_string()))?;
-        // A service that was active before services had twins starts in automatic mode.
-        let was_active = self.scratch.service(&step.name).is_some_and(|old| old.old_mode == OLD_MODE_ACTIVE);
+        let was_active = self.scratch.service(&step.name).is_some_and(first_release::was_active);
         let number = DeviceNumber(self.scratch.next_device());
         self.push(fact::Fact::DeviceRegistered(message::DeviceRegistered {
             device: number.0,

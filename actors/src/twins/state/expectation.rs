@@ -4,7 +4,7 @@ use kvarter_model::interval::{Expectation, IntervalEvidence, IntervalSource, Obs
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
 use crate::twins::state::{ShardState, TwinRef, page, recent};
-use crate::{AttributeNumber, Catalog, Kind};
+use crate::{AttributeNumber, Kind};
 
 /// A twin's peers are the twins of its kind within this many pages of its own, which were registered at about the same
 /// time.

@@ -11,7 +11,7 @@ use kvarter_conventions::addresses::{addresses_in, split_receiver};
 use super::{Search, Stored, contains_words, words};
 use crate::TwinRef;
 use crate::message::FoundReceiver;
-use crate::twins::decide::receivers::texts_with_addresses;
+use crate::migration::addresses::texts_with_addresses;
 use crate::twins::setting;
 
 impl<'a> Search<'a> {

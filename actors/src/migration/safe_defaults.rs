@@ -14,7 +14,7 @@ use crate::version::SAFE_DEFAULTS_VERSION;
 use crate::{Catalog, Priority, ShardState, TwinRef};
 
 /// The former defaults of `{district}/{service}`, if it is steering with them and they are not stored yet.
-pub(super) fn limits_in_use(state: &ShardState, kind: &Kind, service: &str) -> &'static [(&'static str, Value)] {
+pub(crate) fn limits_in_use(state: &ShardState, kind: &Kind, service: &str) -> &'static [(&'static str, Value)] {
     let limits = former_defaults(&kind.name);
     if limits.is_empty() {
         return limits;

@@ -5,6 +5,9 @@
 
 use prost::Message;
 
+use crate::ServiceRecord;
+use crate::twins::state::services::OLD_MODE_ACTIVE;
+
 /// The only format version of [`OldLighting`] that was ever written.
 const FORMAT: u32 = 1;
 
@@ -24,9 +27,14 @@ struct NewLighting {
 }
 
 /// Converts `state` to the current format. Returns `None` if it was not written by the first release or is damaged.
-pub(super) fn convert(state: &[u8]) -> Option<Vec<u8>> {
+pub(crate) fn convert(state: &[u8]) -> Option<Vec<u8>> {
     let old = OldLighting::decode(state).ok().filter(|old| old.format == FORMAT)?;
     Some(NewLighting { used_kwh: old.used_kwh }.encode_to_vec())
+}
+
+/// Whether a service without a twin was active. Its new twin then starts in the mode `automatic`.
+pub(crate) fn was_active(service: &ServiceRecord) -> bool {
+    service.old_mode == OLD_MODE_ACTIVE
 }
 
 #[cfg(test)]
