@@ -59,7 +59,7 @@
  * @typedef {{shard: number, from: string, to: string, time: string, withoutLeader?: string}} LeaderChange
  * @typedef {{
  *   nodes?: NodeStatus[], shards?: ShardStatus[], districts?: {name: string, shard: number}[], answeredBy?: string,
- *   latestBackup?: string, backupsUndeletedSince?: string, leaderChanges?: LeaderChange[], openToCertificates?: boolean, clusterVersion?: number,
+ *   latestBackup?: string, backupsUndeletedSince?: string, leaderChanges?: LeaderChange[], openToCertificates?: boolean,
  *   brokenLinks?: {from: string, to: string}[], slowLinks?: {from: string, to: string, roundTrip?: string}[], roundTripMax?: string,
  * }} ClusterStatus
  */
