@@ -22,8 +22,6 @@ use crate::{NodeId, ShardId, Term, wire};
 pub struct ClusterHealth {
     /// The nodes that are known to run, including those that this node cannot call.
     pub running: BTreeSet<NodeId>,
-    /// The running nodes whose release sends no reports. Their links and replicas are assumed to work.
-    pub unverified: BTreeSet<NodeId>,
     /// Ordered by caller. Only links between running nodes are listed.
     pub broken_links: Vec<BrokenLink>,
     /// Ordered by caller.
@@ -96,10 +94,8 @@ pub(crate) struct HealthEvidence {
 
 impl HealthEvidence {
     pub(crate) fn evaluate(&self, groups: &[ExpectedGroup]) -> ClusterHealth {
-        let running: BTreeSet<NodeId> = self.reports.keys().copied().collect();
         ClusterHealth {
-            unverified: running.iter().copied().filter(|node| self.is_unverified(*node)).collect(),
-            running,
+            running: self.reports.keys().copied().collect(),
             broken_links: self.links().filter_map(|(from, link)| self.broken_link(from, link)).collect(),
             slow_links: self.links().filter_map(|(from, link)| self.slow_link(from, link)).collect(),
             shards: groups.iter().map(|group| (group.shard, self.shard_health(group))).collect(),
@@ -107,17 +103,12 @@ impl HealthEvidence {
     }
 
     fn report(&self, node: NodeId) -> Option<&wire::HealthReport> {
-        self.reports.get(&node)?.as_deref()
-    }
-
-    fn is_unverified(&self, node: NodeId) -> bool {
-        self.reports.get(&node).is_some_and(Option::is_none)
+        self.reports.get(&node).map(AsRef::as_ref)
     }
 
     /// Each reported link, with its caller.
     fn links(&self) -> impl Iterator<Item = (NodeId, &wire::LinkReport)> {
-        let reports = self.reports.iter().filter_map(|(node, report)| Some((*node, report.as_deref()?)));
-        reports.flat_map(|(node, report)| report.links.iter().map(move |link| (node, link)))
+        self.reports.iter().flat_map(|(node, report)| report.links.iter().map(move |link| (*node, link)))
     }
 
     fn broken_link(&self, from: NodeId, link: &wire::LinkReport) -> Option<BrokenLink> {
@@ -135,7 +126,7 @@ impl HealthEvidence {
     }
 
     fn can_call(&self, from: NodeId, to: NodeId) -> bool {
-        self.is_unverified(from) || self.report(from).is_some_and(|report| report.working_link(to).is_some())
+        self.report(from).is_some_and(|report| report.working_link(to).is_some())
     }
 
     fn replica(&self, node: NodeId, shard: ShardId) -> Option<&wire::ReplicaReport> {
@@ -152,12 +143,9 @@ impl HealthEvidence {
         let voter_sets = self.voter_sets(group);
         let voters: BTreeSet<NodeId> = voter_sets.iter().flatten().copied().collect();
         let members = if group.is_settled { &voters | &group.placed } else { voters.clone() };
-        let least_staleness = members.iter().filter_map(|node| self.staleness(*node, shard)).min();
-        // A replica that sends no reports may be the newest one.
-        let has_unverified = voters.iter().any(|node| self.is_unverified(*node));
-        let newest = if has_unverified { Some(Duration::ZERO) } else { least_staleness };
+        let newest = members.iter().filter_map(|node| self.staleness(*node, shard)).min();
 
-        let is_confirmed = least_staleness.is_some_and(|staleness| staleness < REACHABLE_WITHIN);
+        let is_confirmed = newest.is_some_and(|staleness| staleness < REACHABLE_WITHIN);
         let unconfirmed_for = newest.filter(|staleness| *staleness > self.staleness_max);
         let stopped_for = if is_confirmed { None } else { group.unanswered_for.or(unconfirmed_for) };
         let lagging = members.iter().filter_map(|node| Some((*node, self.lag(*node, shard, newest?)?))).collect();
@@ -187,9 +175,6 @@ impl HealthEvidence {
     /// How far the replica on `node` is behind one with the staleness `newest`, if that is too far. A replica that no
     /// leader has confirmed yet is behind since it was opened, and a missing one since its node started.
     fn lag(&self, node: NodeId, shard: ShardId, newest: Duration) -> Option<Duration> {
-        if self.is_unverified(node) {
-            return self.refused_for(node, shard);
-        }
         let stale_ms = match self.replica(node, shard) {
             Some(replica) => replica.staleness_ms.unwrap_or(replica.open_ms),
             None => self.report(node)?.uptime_ms,
@@ -200,14 +185,6 @@ impl HealthEvidence {
     fn is_healthy(&self, node: NodeId, shard: ShardId) -> bool {
         let is_up_to_date = self.staleness(node, shard).is_some_and(|staleness| staleness <= self.staleness_max);
         let makes_progress = self.report(node).is_some_and(|report| !report.stalled);
-        if self.is_unverified(node) { self.refused_for(node, shard).is_none() } else { is_up_to_date && makes_progress }
-    }
-
-    /// For how long a leader has refused the replica on `node` because it has lost entries. For a node that sends no
-    /// reports, this is the only evidence.
-    fn refused_for(&self, node: NodeId, shard: ShardId) -> Option<Duration> {
-        let replicas = self.reports.keys().filter_map(|leader| self.replica(*leader, shard));
-        let follower = replicas.flat_map(|replica| &replica.refused).find(|follower| follower.node == node.0)?;
-        Some(Duration::from_millis(follower.refused_ms))
+        is_up_to_date && makes_progress
     }
 }

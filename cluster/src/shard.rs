@@ -16,7 +16,6 @@ use tokio_util::sync::CancellationToken;
 use crate::feed::{FeedReader, first_index};
 use crate::log::GroupLog;
 use crate::peer::LeaderClaims;
-use crate::peer::acked_index::Promises;
 use crate::peer::freshness::Confirmed;
 use crate::raft::{LeaderId, Payload, Types};
 use crate::replica::{Replica, ReplicaStore};
@@ -71,7 +70,6 @@ pub struct ShardHandle {
     /// The replica is up to date while it is at most this stale.
     pub(crate) staleness_max: Duration,
     pub(crate) opened_at: Instant,
-    pub(crate) promises: Promises,
 }
 
 impl ShardHandle {

@@ -8,7 +8,6 @@ use openraft::async_runtime::watch::WatchReceiver as _;
 use super::{Cluster, Core, quorum, upkeep};
 use crate::clock::to_millis;
 use crate::health::{ClusterHealth, ExpectedGroup, HealthEvidence};
-use crate::peer::acked_index;
 use crate::{NodeId, Phase, ShardHandle, ShardId, wire};
 
 /// As often as the probes that carry the reports.
@@ -71,11 +70,10 @@ fn replica_report(group: &ShardHandle) -> wire::ReplicaReport {
     let staleness_ms = group.staleness().map(to_millis);
     let leadership = *group.leadership().borrow();
     let led_term = leadership.is_ready.then_some(leadership.term.0);
-    let refused = led_term.map(|term| acked_index::refused(&group.promises, term)).unwrap_or_default();
     let open_ms = to_millis(group.opened_at.elapsed());
     let metrics = group.raft.metrics();
     let metrics = metrics.borrow_watched();
     let voter_sets = metrics.membership_config.membership().get_joint_config().iter();
     let voters = voter_sets.map(|set| wire::NodeSet { nodes: set.iter().copied().collect() }).collect();
-    wire::ReplicaReport { shard: group.id().0, staleness_ms, open_ms, voters, led_term, refused }
+    wire::ReplicaReport { shard: group.id().0, staleness_ms, open_ms, voters, led_term }
 }

@@ -118,12 +118,11 @@ impl Opening {
             log.purge(last).await.map_err(|error| raft_error(error.to_string()))?;
         }
         let reporter = FreshnessReporter::default();
-        let promises = Promises::default();
         let network = Network {
             shard,
             log: log.clone(),
             peers: Arc::clone(&self.peers),
-            promises: Arc::clone(&promises),
+            promises: Promises::default(),
             reporter: reporter.clone(),
         };
         let store = ReplicaStore(Arc::clone(&replica));
@@ -151,7 +150,6 @@ impl Opening {
         });
         let outcome_timeout = Duration::from_millis(self.raft_config.election_timeout_max) * OUTCOME_LEASES;
         Ok(ShardHandle {
-            promises,
             shard,
             node,
             raft,

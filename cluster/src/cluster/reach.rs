@@ -100,7 +100,7 @@ fn better_linked(core: &Core, group: &ShardHandle) -> Option<NodeId> {
         return None;
     }
     let has_majority = |node| upkeep::calls_majority(core, group, node, Duration::MAX);
-    // A node of release 0.2.0 reports no links, so they may be just as slow.
+    // The links of a node without a current report may be just as slow.
     let is_faster = |node| core.peers.report_of(node).is_some() && upkeep::is_sound(core, group, node);
     let may_lead = upkeep::may_lead(core);
     let mut candidates = upkeep::lags(&group.raft);

@@ -19,12 +19,11 @@ fn healthy(count: u64) -> HealthEvidence {
             open_ms: UPTIME_MS,
             voters,
             led_term: None,
-            refused: Vec::new(),
         }];
         wire::HealthReport { node, uptime_ms: UPTIME_MS, links, replicas, ..Default::default() }
     };
     HealthEvidence {
-        reports: (1..=count).map(|node| (NodeId(node), Some(Arc::new(report(node))))).collect(),
+        reports: (1..=count).map(|node| (NodeId(node), Arc::new(report(node)))).collect(),
         round_trip_max: Duration::from_millis(200),
         staleness_max: Duration::from_secs(3),
     }
@@ -36,7 +35,7 @@ fn nodes(ids: &[u64]) -> BTreeSet<NodeId> {
 
 impl HealthEvidence {
     fn of(&mut self, node: u64) -> &mut wire::HealthReport {
-        Arc::make_mut(self.reports.get_mut(&NodeId(node)).unwrap().as_mut().unwrap())
+        Arc::make_mut(self.reports.get_mut(&NodeId(node)).unwrap())
     }
 
     fn cut(&mut self, from: u64, to: u64) {
@@ -127,23 +126,4 @@ fn while_the_members_change_each_set_of_voters_needs_a_majority() {
     evidence.of(1).replicas[0].voters = [[1, 2, 3], [2, 3, 4]].map(|set| wire::NodeSet { nodes: set.into() }).into();
     evidence.of(4).stalled = true;
     assert_eq!(evidence.shard().needed, nodes(&[2, 3]));
-}
-
-#[test]
-fn a_node_of_an_earlier_release_counts_and_is_marked_as_unverified() {
-    let mut evidence = healthy(3);
-    evidence.reports.insert(NodeId(3), None);
-    assert_eq!(evidence.evaluate(&[]).unverified, nodes(&[3]));
-    assert_eq!(evidence.shard(), ShardHealth { spare_nodes: Some(1), ..ShardHealth::default() });
-}
-
-#[test]
-fn an_older_release_lags_and_does_not_count_while_its_leader_refuses_it() {
-    let mut evidence = healthy(3);
-    evidence.reports.insert(NodeId(3), None);
-    assert_eq!(evidence.shard().spare_nodes, Some(1));
-    evidence.of(1).replicas[0].refused = vec![wire::RefusedFollower { node: 3, refused_ms: 5_000 }];
-    let health = evidence.shard();
-    assert_eq!(health.lagging, BTreeMap::from([(NodeId(3), Duration::from_secs(5))]));
-    assert_eq!(health.needed, nodes(&[1, 2]));
 }

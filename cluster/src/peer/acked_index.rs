@@ -4,8 +4,7 @@
 //! The Raft library assumes that a follower keeps what it acknowledged. Otherwise it panics, or counts on missing
 //! entries. That happens when a disk returns to an older state with its identity intact, for example from a copy. Such
 //! an answer never reaches the library: the follower counts as unreachable until it has the entries again, or is
-//! replaced. This is the second line of defence, for followers of release 0.2.0: later ones notice the loss themselves
-//! (`peer/reversion.rs`).
+//! replaced. This is the second line of defence: a follower normally notices the loss itself (`peer/reversion.rs`).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -13,11 +12,9 @@ use std::sync::Arc;
 use openraft::errors::{RPCError, Unreachable};
 use openraft::raft::{AppendError, AppendResult};
 use parking_lot::Mutex;
-use tokio::time::Instant;
 
-use crate::clock::to_millis;
 use crate::raft::Types;
-use crate::{LogIndex, NodeId, ShardId, wire};
+use crate::{LogIndex, NodeId, ShardId};
 
 /// The acknowledged index of each follower of one group.
 pub(crate) type Promises = Arc<Mutex<BTreeMap<NodeId, Promise>>>;
@@ -28,8 +25,8 @@ pub(crate) struct Promise {
     term: u64,
     /// Index after the last acknowledged entry.
     end: u64,
-    /// When the follower was first found to lack acknowledged entries.
-    broken_since: Option<Instant>,
+    /// Whether it was logged that the follower lacks acknowledged entries.
+    is_logged: bool,
 }
 
 /// A follower lacks an entry before `end`, although it acknowledged it.
@@ -67,19 +64,11 @@ pub(super) fn keep(
         Ok(None) | Err(AppendError::HigherVote(_)) => return Ok(answer),
     };
     let broken = Broken { shard, target, at, end };
-    if acked_index.broken_since.is_none() {
-        acked_index.broken_since = Some(Instant::now());
+    if !acked_index.is_logged {
+        acked_index.is_logged = true;
         tracing::error!("{broken}");
     }
     Err(RPCError::Unreachable(Unreachable::new(&broken)))
-}
-
-/// The followers that the leader of `term` refuses, for its report.
-pub(crate) fn refused(promises: &Promises, term: u64) -> Vec<wire::RefusedFollower> {
-    let promises = promises.lock();
-    let of_term = promises.iter().filter(|(_, promise)| promise.term == term);
-    let broken = of_term.filter_map(|(node, promise)| Some((node, promise.broken_since?)));
-    broken.map(|(node, since)| wire::RefusedFollower { node: node.0, refused_ms: to_millis(since.elapsed()) }).collect()
 }
 
 impl Promise {
@@ -89,7 +78,7 @@ impl Promise {
             *self = Self { term, ..Self::default() };
         }
         if end >= self.end {
-            *self = Self { term, end, broken_since: None };
+            *self = Self { term, end, is_logged: false };
         }
     }
 

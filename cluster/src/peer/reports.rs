@@ -17,14 +17,14 @@ use crate::{NodeId, wire};
 /// How long a report is used. One that is passed on waits for two rounds of probes, each of which may take a timeout.
 const REPORT_AGE_MAX: Duration = Duration::from_secs(4);
 
-/// The reports of the nodes that are known to run. A node of release 0.2.0 or earlier sends none.
-pub(crate) type HealthReports = BTreeMap<NodeId, Option<Arc<wire::HealthReport>>>;
+/// The reports of the nodes that are known to run.
+pub(crate) type HealthReports = BTreeMap<NodeId, Arc<wire::HealthReport>>;
 
 /// The newest sign that a peer runs.
 #[derive(Clone)]
 pub(super) struct ReceivedReport {
     made_at: Instant,
-    report: Option<Arc<wire::HealthReport>>,
+    report: Arc<wire::HealthReport>,
 }
 
 impl Known {
@@ -36,18 +36,18 @@ impl Known {
         (!is_outdated && received.made_at.elapsed() < REPORT_AGE_MAX).then_some(received)
     }
 
-    fn keep_report(&self, made_at: Instant, report: Option<wire::HealthReport>) {
+    fn keep_report(&self, made_at: Instant, report: wire::HealthReport) {
         // A node whose disk has gone back in time sends no reports.
         self.link.lock().is_reverted = false;
         let mut kept = self.report.lock();
         if kept.as_ref().is_none_or(|kept| kept.made_at <= made_at) {
-            *kept = Some(ReceivedReport { made_at, report: report.map(Arc::new) });
+            *kept = Some(ReceivedReport { made_at, report: Arc::new(report) });
         }
     }
 
     /// The nodes that the peer cannot call, according to its last report.
     fn unreached(&self) -> Vec<NodeId> {
-        let Some(report) = self.report.lock().clone().and_then(|received| received.report) else { return Vec::new() };
+        let Some(report) = self.report.lock().clone().map(|received| received.report) else { return Vec::new() };
         report.links.iter().filter(|link| !link.works).map(|link| NodeId(link.to)).collect()
     }
 
@@ -57,7 +57,7 @@ impl Known {
             return None;
         }
         let ReceivedReport { made_at, report } = self.current_report()?;
-        Some(wire::HealthReport { age_ms: to_millis(made_at.elapsed()), ..Arc::unwrap_or_clone(report?) })
+        Some(wire::HealthReport { age_ms: to_millis(made_at.elapsed()), ..Arc::unwrap_or_clone(report) })
     }
 }
 
@@ -91,21 +91,21 @@ impl Peers {
         let wire::ProbeReports { own, passed_on } = reports.unwrap_or_default();
         let now = Instant::now();
         let known = self.known.read();
-        if let Some(peer) = known.get(&node) {
+        if let Some((peer, own)) = known.get(&node).zip(own) {
             peer.keep_report(now, own);
         }
         for report in passed_on {
             if let Some(peer) = known.get(&NodeId(report.node))
                 && let Some(made_at) = now.checked_sub(Duration::from_millis(report.age_ms))
             {
-                peer.keep_report(made_at, Some(report));
+                peer.keep_report(made_at, report);
             }
         }
     }
 
     /// Returns the reports of all nodes that are known to run, including this one.
     pub(crate) fn health_reports(&self) -> HealthReports {
-        let own = (self.own.node(), Some(Arc::new(self.own_health())));
+        let own = (self.own.node(), Arc::new(self.own_health()));
         let known = self.known.read();
         let others = known.iter().filter_map(|(node, peer)| Some((*node, peer.current_report()?.report)));
         others.chain([own]).collect()
@@ -116,9 +116,9 @@ impl Peers {
         self.is_reachable(node) || self.known.read().get(&node).is_some_and(|peer| peer.current_report().is_some())
     }
 
-    /// The current report of the peer `node`. There is none if it is down, cut off, or of release 0.2.0.
+    /// The current report of the peer `node`. There is none if it is down or cut off.
     pub(crate) fn report_of(&self, node: NodeId) -> Option<Arc<wire::HealthReport>> {
-        self.known.read().get(&node)?.current_report()?.report
+        Some(self.known.read().get(&node)?.current_report()?.report)
     }
 
     /// Whether the direct calls of `from` to `to` are answered. Without a report of `from`, that is assumed while it

@@ -25,7 +25,7 @@ fn insert(metadata: &mut MetadataMap, key: &'static str, round: RoundId) {
     metadata.insert_bin(key, MetadataValue::from_bytes(&round.encode_to_vec()));
 }
 
-/// Returns `None` for a peer of an earlier release, which names no rounds.
+/// Returns `None` if the peer names no round.
 fn read(metadata: &MetadataMap, key: &'static str) -> Option<RoundId> {
     RoundId::decode(metadata.get_bin(key)?.to_bytes().ok()?).ok()
 }

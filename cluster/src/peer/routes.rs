@@ -115,7 +115,7 @@ impl Peers {
         node == self.own.node() || self.known.read().get(&node).is_some_and(Known::has_route)
     }
 
-    /// Whether `node` can call this node, directly or through a relay. Release 0.2.0 uses no relay.
+    /// Whether `node` can call this node, directly or through a relay.
     pub(crate) fn has_route_from(&self, node: NodeId) -> bool {
         let own = self.own.node();
         self.can_call(node, own) || (self.report_of(node).is_some() && !self.relays(node, own).is_empty())
@@ -130,7 +130,7 @@ impl Peers {
         self.leader(group.id()).map(|(leader, _term)| leader)
     }
 
-    /// The peers that can pass calls of `from` on to `to`. Those of release 0.2.0 neither report nor relay.
+    /// The peers that can pass calls of `from` on to `to`.
     fn relays(&self, from: NodeId, to: NodeId) -> Vec<NodeId> {
         let mut relays = self.nodes();
         relays

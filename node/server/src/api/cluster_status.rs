@@ -61,7 +61,7 @@ pub(super) async fn of(city: &City, rights: &Rights, roll_call: &RollCall) -> Cl
             release: cluster.release(node.id),
             clock_offset: cluster.clock_offset_us(node.id).map(signed_duration),
             running: reachable || health.running.contains(&node.id),
-            unverified: health.unverified.contains(&node.id),
+            unverified: false,
             silent_since: (!reachable).then(|| ago(cluster, cluster.silence(node.id))),
         }
     });
