@@ -26,6 +26,7 @@ mod pem;
 mod people;
 mod place;
 pub mod portal_store;
+mod reference;
 mod sun;
 pub mod time;
 mod unit;

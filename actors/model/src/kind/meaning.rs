@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use kvarter_conventions::{DeviceName, district_of_short, last_part};
+use kvarter_conventions::{DeviceName, district_of_short};
 
 use crate::description::TITLE_BYTES_MAX;
 use crate::kind::{Attribute, Kind, ValueType};
@@ -84,12 +84,9 @@ impl Attribute {
 
     /// Services work within a district, so only a reference to any kind may leave it.
     fn stored_reference(&self, text: &str, district: &str) -> Result<Value, String> {
-        let target = if text.contains('/') { DeviceName::from_typed(text) } else { DeviceName::new(district, text) };
-        let target = target.map_err(|error| format!("`{}`: {error}", self.name))?;
-        if target.district() == district {
-            Ok(last_part(target.as_str()).into())
-        } else if self.may_refer_to(ANY_KIND) {
-            Ok(target.short().as_str().into())
+        let target = DeviceName::from_reference(text, district).map_err(|error| format!("`{}`: {error}", self.name))?;
+        if target.district() == district || self.may_refer_to(ANY_KIND) {
+            Ok(target.to_reference(district).as_str().into())
         } else {
             Err(format!("`{}`: `{text}` is not in the district `{district}`, as it must be", self.name))
         }

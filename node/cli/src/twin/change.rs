@@ -152,7 +152,7 @@ impl Change {
             }
             hold_time => format!("held {hold_time}"),
         };
-        let mut warnings = references::warnings(&self.device, &kind, values, client).await?;
+        let mut warnings = references::warnings(&self.device, &kind, values, references::Spelling::Typed, client).await?;
         warnings.extend(release::warning_before(&self.device, &kind, &set, client).await);
         if kind.class() == kvarter_api::v1::KindClass::Device && !set.iter().all(is_property) {
             warnings.extend(warning_of_restore(client).await);

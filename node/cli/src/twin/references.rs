@@ -10,11 +10,21 @@ use kvarter_conventions::one_of_kind;
 /// A warning names this many inherited references and schedules, and counts the others.
 const INHERITED_NAMED_MAX: usize = 10;
 
+/// Where the references come from that are checked.
+#[derive(Clone, Copy, PartialEq)]
+pub(super) enum Spelling {
+    /// The shard has yet to convert them to their stored form.
+    Typed,
+    /// Services follow them as they are, so a label `tank=Tower` does not lead to `tower`.
+    Stored,
+}
+
 /// A sentence for each of `values` that is a reference to nothing, or to a twin of a wrong kind.
 pub(super) async fn warnings<'a>(
     twin: &DeviceName,
     kind: &Kind,
     values: impl Iterator<Item = (&'a str, &'a Value)>,
+    spelling: Spelling,
     client: &Client,
 ) -> Result<Vec<String>, ApiError> {
     let mut warnings = Vec::new();
@@ -22,14 +32,15 @@ pub(super) async fn warnings<'a>(
         let attribute = kind.attributes.iter().find(|attribute| attribute.name == name && attribute.property);
         let kinds = attribute.map(|attribute| &attribute.refers_to[..]).unwrap_or_default();
         let Some(text) = value.text().filter(|_| !kinds.is_empty()) else { continue };
-        let target =
-            if text.contains('/') { DeviceName::from_typed(text) } else { DeviceName::new(twin.district(), text) };
-        let found = match target {
-            Ok(target) => match client.twin(&target, Duration::ZERO).await {
+        let is_followed = |target: &DeviceName| {
+            spelling == Spelling::Typed || target.short() == kvarter_control::resolve(text, &twin.short())
+        };
+        let found = match DeviceName::from_reference(text, twin.district()).ok().filter(is_followed) {
+            Some(target) => match client.twin(&target, Duration::ZERO).await {
                 Err(error) if error.is_not_found() => None,
                 answer => answer?.twin.and_then(|twin| twin.device),
             },
-            Err(_malformed) => None,
+            None => None,
         };
         match found {
             Some(found) if kinds.iter().any(|kind| *kind == found.kind || kind == "any") => {}

@@ -83,7 +83,7 @@ impl Registration {
                 device.properties.insert(name, value);
             }
             let values = device.properties.iter().map(|(name, value)| (name.as_str(), value));
-            warnings = references::warnings(&self.device, &kind, values, client).await?;
+            warnings = references::warnings(&self.device, &kind, values, references::Spelling::Typed, client).await?;
         }
         if !device.labels.contains_key(DRILL_LABEL) {
             warnings.extend(drill_district_warning(self.device.district()));

@@ -52,7 +52,7 @@ pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, out
         let labels: Vec<_> = device.labels.iter().map(|(name, text)| (name, Value::from(text.as_str()))).collect();
         let labels = labels.iter().filter(|(name, _)| twin.value(name).is_none()).map(|(name, it)| (name.as_str(), it));
         let values = kind.attributes.iter().filter_map(|it| Some((it.name.as_str(), twin.value(&it.name)?)));
-        for warning in references::warnings(name, &kind, values.chain(labels), client).await? {
+        for warning in references::warnings(name, &kind, values.chain(labels), references::Spelling::Stored, client).await? {
             output.line(format!("warning: {}", warning.replace(char::is_control, " ")))?;
         }
     }

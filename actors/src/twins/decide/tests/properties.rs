@@ -132,7 +132,7 @@ fn references_in_properties_and_labels_are_searchable_and_reported_while_broken(
     shard.ask(register([
         with_properties("a/new", "water_pump", &[("tank", ValueRef::Text("a/tower"))]),
         labelled("a/old", "water_pump", "tank", "tower"),
-        with_properties("a/odd", "water_pump", &[("tank", ValueRef::Text("new"))]),
+        with_properties("a/odd", "water_pump", &[("tank", ValueRef::Text("New"))]),
     ]));
     assert_eq!(value(&shard, "a/new", "tank"), Some("tower".into()));
     assert_eq!(

@@ -3,7 +3,7 @@
 use jiff::tz::TimeZone;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Attribute, Value, ValueType};
-use kvarter_conventions::{last_part, name_part, unit_symbol};
+use kvarter_conventions::{name_part, unit_symbol};
 use kvarter_kit::unit;
 use serde_json::Value as Json;
 
@@ -59,21 +59,17 @@ impl PropertyReader<'_> {
         value.map_err(|reason| reason.reworded(|english| format!("{english}: simplify or split the geometry")))
     }
 
-    /// Ids are converted as those of devices are, so that `Tårn 1` finds the row `Tårn 1`.
     /// Services work within a district, so only a reference to any kind, such as `upstream`, may leave it.
     fn reference(&self, attribute: &Attribute, cell: &str) -> Result<Value, Remark> {
-        if let Ok(name) = DeviceName::from_typed(cell) {
-            return if name.district() == self.district {
-                Ok(last_part(name.as_str()).into())
-            } else if attribute.refers_to.iter().any(|kind| kind == ANY_KIND) {
-                Ok(name.short().as_str().into())
-            } else {
-                Err(remark::other_district(cell, self.district))
-            };
+        // The ids of a list may have slashes, so here `K1/7` means the row with that id.
+        let target = DeviceName::from_reference(cell, self.district)
+            .or_else(|_ambiguous| DeviceName::new(self.district, &name_part(cell)))
+            .map_err(|_empty| remark::not_id(cell))?;
+        if target.district() == self.district || attribute.refers_to.iter().any(|kind| kind == ANY_KIND) {
+            Ok(target.to_reference(self.district).into())
+        } else {
+            Err(remark::other_district(cell, self.district))
         }
-        let in_district = cell.split_once('/').filter(|(district, _)| name_part(district) == self.district);
-        let name = name_part(in_district.map_or(cell, |(_, device)| device));
-        if name.is_empty() { Err(remark::not_id(cell)) } else { Ok(name.into()) }
     }
 }
 

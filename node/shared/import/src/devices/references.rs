@@ -36,8 +36,7 @@ impl<'l> References<'l> {
         for attribute in layout.kind.attributes.iter().filter(|attribute| !attribute.refers_to.is_empty()) {
             let Some(text) = device.properties.get(&attribute.name).and_then(|value| value.text()) else { continue };
             let district = district_of(&device.name).unwrap_or_default();
-            let target = DeviceName::from_typed(text)
-                .map_or_else(|_| DeviceName::in_full(&format!("{district}/{text}")), String::from);
+            let Ok(target) = DeviceName::from_reference(text, district).map(String::from) else { continue };
             if !self.is_listed(&target, attribute) {
                 let uses = Uses { attribute, first_row: row, count: 0 };
                 self.targets.entry((target, &attribute.name)).or_insert(uses).count += 1;
