@@ -29,9 +29,10 @@ pub use kvarter_model::kind::READINGS_HEARD;
 pub use kvarter_model::labels::is_impersonal;
 pub use kvarter_model::migration::former_defaults;
 pub use kvarter_model::{
-    Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DocumentError, INACTIVE, Kind, KindError,
-    LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, LabelLimits, REPLACED, Summary, TEXTS_BYTES_MAX,
-    TITLE_BYTES_MAX, Title, ValueError, ValueType, YamlError, check_labels, town, version,
+    Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DEVICE_SETTINGS, DeviceSetting,
+    DeviceSettings, DocumentError, INACTIVE, Kind, KindError, LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX,
+    LabelLimits, REPLACED, SettingFormat, SettingStorage, Summary, TEXTS_BYTES_MAX, TITLE_BYTES_MAX, Title, ValueError,
+    ValueType, YamlError, check_labels, town, version,
 };
 use kvarter_model::{catalog, kind};
 pub use records::operations::check_may_schedule;

@@ -154,28 +154,6 @@ pub struct Expectation<'a> {
     of_kind: &'a SilenceRules,
 }
 
-/// Checks an interval that a caller sets. Zero removes it.
-pub fn check_interval(interval_s: u32, kind: &Kind) -> Result<(), String> {
-    if interval_s > SET_MAX_S {
-        return Err(format!("the expected interval of {interval_s} s is above 31 days"));
-    }
-    if interval_s > 0 && kind.class != Class::Device {
-        return Err(format!("only devices have an expected interval, and a `{}` is none", kind.name));
-    }
-    Ok(())
-}
-
-/// Checks a delay that a caller sets. Zero removes it.
-pub fn check_delay(delay_s: u32, kind: &Kind) -> Result<(), String> {
-    if delay_s > SET_MAX_S {
-        return Err(format!("the expected delay of {delay_s} s is above 31 days"));
-    }
-    if delay_s > 0 && kind.class != Class::Device {
-        return Err(format!("only devices have an expected delay, and a `{}` is none", kind.name));
-    }
-    Ok(())
-}
-
 /// Whether a service sets the input, or releases devices without it.
 fn is_vital(input: &Input) -> bool {
     input.required || input.follows_within_s > 0

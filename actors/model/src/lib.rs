@@ -8,6 +8,7 @@ pub mod catalog;
 #[cfg(test)]
 mod derivation_tests;
 mod description;
+mod device_settings;
 pub mod fieldbus;
 pub mod interval;
 pub mod kind;
@@ -27,6 +28,7 @@ pub use description::{
     DISTRICT_DEVICES_DEFAULT, LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX, LabelLimits, TITLE_BYTES_MAX,
     check_description, check_labels,
 };
+pub use device_settings::{DEVICE_SETTINGS, DeviceSetting, DeviceSettings, SettingFormat, SettingStorage};
 pub use kind::{
     Attribute, CheckedValue, CommandKind, DocumentError, Kind, KindError, Summary, TEXTS_BYTES_MAX, Title, ValueError,
     ValueType, YamlError,

@@ -1,12 +1,12 @@
 //! What a registration states about a device, besides its name and kind.
 //!
-//! A new field must be added here, to the messages of `twin.proto` that carry a description, and to the public
-//! `Device`.
+//! A new setting is a row of [`kvarter_model::DEVICE_SETTINGS`]. Any other field must be added here, to the messages of
+//! `twin.proto` that carry a description, and to the public `Device`.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kvarter_model::{LabelLimits, check_description};
+use kvarter_model::{DeviceSettings, LabelLimits, check_description};
 
 use crate::message;
 
@@ -17,11 +17,7 @@ pub struct Description {
     pub labels: Arc<BTreeMap<String, String>>,
     pub title: Option<String>,
     pub route: Option<Box<message::Route>>,
-    pub expected_interval_s: Option<u32>,
-    /// How old the device's readings may be when they arrive, as a person has set it.
-    pub expected_delay_s: Option<u32>,
-    /// The hours in which the device may send nothing, such as `17:00..08:00`.
-    pub silent_hours: Option<String>,
+    pub settings: DeviceSettings,
     /// The sensor that is installed in the device. Only a sensor exchange changes it.
     pub sensor: Option<Box<message::Sensor>>,
     /// Whether the device is out of service (for example under repair), or is excluded from control by services.
@@ -34,6 +30,28 @@ pub struct Description {
     pub claimants: Option<Box<message::Claimants>>,
 }
 
+macro_rules! with_settings {
+    ($($Message:ident),+) => {$(
+        impl message::$Message {
+            pub fn device_settings(&self) -> DeviceSettings {
+                DeviceSettings {
+                    expected_interval_s: self.expected_interval_s,
+                    expected_delay_s: self.expected_delay_s,
+                    silent_hours: self.silent_hours.clone(),
+                    others: self.settings.clone(),
+                }
+            }
+
+            pub fn with_device_settings(self, settings: DeviceSettings) -> Self {
+                let DeviceSettings { expected_interval_s, expected_delay_s, silent_hours, others } = settings;
+                Self { expected_interval_s, expected_delay_s, silent_hours, settings: others, ..self }
+            }
+        }
+    )+};
+}
+
+with_settings!(DeviceRegistration, DeviceRegistered, TwinRecord, Twin);
+
 macro_rules! described {
     ($($Message:ident),+) => {$(
         impl message::$Message {
@@ -43,9 +61,7 @@ macro_rules! described {
                     labels: self.labels.clone().into(),
                     title: self.title.clone(),
                     route: self.route.clone(),
-                    expected_interval_s: self.expected_interval_s,
-                    expected_delay_s: self.expected_delay_s,
-                    silent_hours: self.silent_hours.clone(),
+                    settings: self.device_settings(),
                     sensor: self.sensor.clone(),
                     availability: self.availability.clone(),
                     binding: self.binding.clone(),
@@ -62,15 +78,13 @@ macro_rules! described {
                     labels: Arc::unwrap_or_clone(description.labels),
                     title: description.title,
                     route: description.route,
-                    expected_interval_s: description.expected_interval_s,
-                    expected_delay_s: description.expected_delay_s,
-                    silent_hours: description.silent_hours,
                     sensor: description.sensor,
                     availability: description.availability,
                     binding: description.binding,
                     claimants: description.claimants,
                     ..Self::default()
                 }
+                .with_device_settings(description.settings)
             }
         }
     )+};
@@ -85,9 +99,7 @@ impl message::DeviceRegistration {
             labels: self.labels.clone().into(),
             title: self.title.clone(),
             route: self.route.clone(),
-            expected_interval_s: self.expected_interval_s,
-            expected_delay_s: self.expected_delay_s,
-            silent_hours: self.silent_hours.clone(),
+            settings: self.device_settings(),
             sensor: None,
             availability: None,
             binding: None,

@@ -9,7 +9,9 @@ use kvarter_api::v1::{
     Input, Kind, PendingRelease, Position, Priority, Quality, Title, Twin, ValueType,
 };
 pub(super) use kvarter_import::value::to_json as value;
+use kvarter_model::SettingStorage;
 use kvarter_model::same_fields;
+use kvarter_records::conversion;
 use prost_types::Timestamp;
 use serde_json::{Map, Value as Json, json};
 
@@ -40,14 +42,12 @@ pub(super) fn device(device: &Device) -> Json {
     let location = device.location.map(|point| fields!(point: latitude, longitude));
     let properties: Map<_, _> = device.properties.iter().map(|(name, one)| (name.clone(), value(Some(one)))).collect();
     let mut json = fields!(device: name, kind, labels, title; "location": location, "properties": properties);
-    if let Some(seconds) = device.expected_interval_s {
-        json["expected_interval_s"] = seconds.into();
-    }
-    if let Some(seconds) = device.expected_delay_s {
-        json["expected_delay_s"] = seconds.into();
-    }
-    if let Some(hours) = &device.silent_hours {
-        json["silent_hours"] = hours.as_str().into();
+    for (setting, stored) in conversion::device_settings::from_public(device).iter() {
+        let shown = value(Some(&conversion::value::to_public(stored)));
+        match setting.storage {
+            SettingStorage::Field(field) => json[field] = shown,
+            SettingStorage::Map { .. } => json["settings"][setting.name] = shown,
+        }
     }
     if let Some(route) = &device.route {
         json["route"] = fields!(route: gateway, address);

@@ -18,6 +18,7 @@ mod registry;
 mod release;
 mod retire;
 mod sensor;
+mod settings;
 mod shared_euis;
 pub(crate) mod show;
 mod take_over;

@@ -12,11 +12,13 @@ use std::sync::Arc;
 
 use axum::Router;
 use futures::StreamExt as _;
+use kvarter_actors::{DEVICE_SETTINGS, DeviceSetting, SettingFormat, SettingStorage};
 use kvarter_cluster::{Cluster, NodeId, PortTls, TlsIdentity, TlsRefused};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_languages::Languages;
 use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, ProviderError, Proxies, WriteCsv, origin_of};
 use parking_lot::Mutex;
+use serde_json::json;
 use tokio::net::TcpListener;
 use tokio_stream::wrappers::TcpListenerStream;
 use tokio_util::sync::CancellationToken;
@@ -31,6 +33,22 @@ use crate::tls::{RELOAD_INTERVAL, TlsError, read};
 
 /// Name of the file, in the node's data directory, that records which login links have been used.
 const USED_LINKS_FILE: &str = "used-links.json";
+
+/// What the page needs for the form of a setting.
+fn setting_form(setting: &DeviceSetting) -> serde_json::Value {
+    let mut form = match setting.format {
+        SettingFormat::Seconds { .. } => json!({ "format": "seconds" }),
+        SettingFormat::Integer { min, max } => json!({ "format": "integer", "min": min, "max": max }),
+        SettingFormat::Hours => json!({ "format": "hours" }),
+    };
+    if let SettingStorage::Field(field) = setting.storage {
+        form["field"] = field.into();
+    }
+    form["name"] = setting.name.into();
+    form["buttonText"] = setting.button_text.trim_start_matches("page-").into();
+    form["inputText"] = setting.input_text.trim_start_matches("page-").into();
+    form
+}
 
 /// The information that the nodes publish about their web pages, such as their session signing keys.
 struct Neighbours {
@@ -152,6 +170,7 @@ impl PagePort {
             map: given(config.map),
             portal: origin_of(&config.portal_url, "https"),
             units: kvarter_conventions::unit_symbols().collect(),
+            device_settings: DEVICE_SETTINGS.iter().map(setting_form).collect(),
             files: given(config.files),
             languages,
         };

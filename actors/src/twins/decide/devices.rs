@@ -2,10 +2,10 @@
 
 use kvarter_access::{ORDER_KIND, Rights};
 use kvarter_control::Time;
+use kvarter_control::message::value::Kind as Content;
 use kvarter_conventions::time::{DAY_US, to_micros};
 use kvarter_conventions::{DeviceName, KNOWN_AS_LABEL, district_of_short};
-use kvarter_model::LabelLimits;
-use kvarter_model::interval::{check_delay, check_interval};
+use kvarter_model::{DeviceSettings, LabelLimits, SettingFormat};
 use kvarter_schedule::SilentHours;
 
 use crate::kind::{Class, Kind};
@@ -27,41 +27,31 @@ const REGISTERED: u32 = 1;
 const UNCHANGED: u32 = 2;
 const REJECTED: u32 = 3;
 
-/// The silent hours that a twin has after this registration.
-fn silent_hours(
-    device: &message::DeviceRegistration,
-    class: Class,
+/// The settings that a twin has after a registration that states `changes`.
+fn merged_settings(
+    changes: &DeviceSettings,
+    kind: &Kind,
     known: Option<TwinRef<'_>>,
-) -> Result<Option<String>, String> {
-    let Some(typed) = &device.silent_hours else { return Ok(known.and_then(|known| known.description().silent_hours)) };
-    let hours = SilentHours::normalise(typed)?;
-    if hours.is_empty() {
-        return Ok(None);
+) -> Result<DeviceSettings, String> {
+    let mut settings = known.map(|known| known.description().settings).unwrap_or_default();
+    for (setting, mut value) in changes.iter() {
+        if let (SettingFormat::Hours, Some(Content::Text(typed))) = (setting.format, &value.kind) {
+            let hours = SilentHours::normalise(typed)?;
+            value.kind = (!hours.is_empty()).then_some(Content::Text(hours));
+        }
+        setting.check(&value, kind)?;
+        settings.set(setting, value.kind.is_some().then_some(value));
     }
-    if class != Class::Device {
-        return Err(format!("only devices have silent hours, and a `{}` is none", device.kind));
-    }
-    Ok(Some(hours))
+    Ok(settings)
 }
 
 /// Completes the `description` of a registration with what the twin has and the registration leaves out.
-fn keep_omitted(
-    description: &mut Description,
-    device: &message::DeviceRegistration,
-    kind: &Kind,
-    known: Option<TwinRef<'_>>,
-) -> Result<(), String> {
+fn keep_omitted(description: &mut Description, kind: &Kind, known: Option<TwinRef<'_>>) -> Result<(), String> {
     let title = description.title.take().or_else(|| known?.description().title);
     description.title = title.filter(|title| !title.is_empty());
     let route = description.route.take().or_else(|| known?.description().route);
     description.route = route.filter(|route| !route.gateway.is_empty());
-    let interval_s = description.expected_interval_s.or_else(|| known?.description().expected_interval_s);
-    check_interval(interval_s.unwrap_or(0), kind)?;
-    description.expected_interval_s = interval_s.filter(|interval_s| *interval_s > 0);
-    let delay_s = description.expected_delay_s.or_else(|| known?.description().expected_delay_s);
-    check_delay(delay_s.unwrap_or(0), kind)?;
-    description.expected_delay_s = delay_s.filter(|delay_s| *delay_s > 0);
-    description.silent_hours = silent_hours(device, kind.class, known)?;
+    description.settings = merged_settings(&description.settings, kind, known)?;
     description.availability = known.and_then(|known| known.description().availability);
     description.binding = known.and_then(|known| known.description().binding);
     description.claimants = known.and_then(|known| known.description().claimants);
@@ -222,7 +212,7 @@ impl Decider<'_> {
             check_known_as(known, label)?;
         }
         known.map_or(Ok(()), |known| super::bindings::check_registration(known, kind, device))?;
-        keep_omitted(&mut description, device, kind, known)?;
+        keep_omitted(&mut description, kind, known)?;
         if may_choose_equipment(device, kind, known) {
             self.restrict_claimants(&mut description, kind, rights);
         }

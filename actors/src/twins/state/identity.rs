@@ -9,7 +9,7 @@ use kvarter_conventions::DeviceId;
 
 use crate::kind::Class;
 use crate::twins::state::header::KindIndex;
-use crate::{Description, message};
+use crate::{Description, DeviceSettings, message};
 
 static NO_LABELS: BTreeMap<String, String> = BTreeMap::new();
 
@@ -47,8 +47,10 @@ struct RareDetails {
     route: Option<Box<message::Route>>,
     sensor: Option<Box<message::Sensor>>,
     availability: Option<Box<message::Availability>>,
-    silent_hours: Option<String>,
+    silent_hours: Option<Box<str>>,
     expected_delay_s: Option<u32>,
+    /// The settings without a field, or `None` instead of an empty map.
+    other_settings: Option<Arc<BTreeMap<String, message::Value>>>,
 }
 
 impl Identity {
@@ -107,6 +109,10 @@ impl Identity {
         self.details.as_ref()?.rare.as_ref()?.silent_hours.as_deref()
     }
 
+    fn other_settings(&self) -> Option<&BTreeMap<String, message::Value>> {
+        self.details.as_ref()?.rare.as_ref()?.other_settings.as_deref()
+    }
+
     pub(super) fn sensor(&self) -> Option<&message::Sensor> {
         self.details.as_ref()?.rare.as_ref()?.sensor.as_deref()
     }
@@ -129,9 +135,12 @@ impl Identity {
             labels: self.shared_labels().cloned().unwrap_or_default(),
             title: self.title().map(str::to_owned),
             route: self.route().cloned().map(Box::new),
-            expected_interval_s: self.expected_interval_s(),
-            expected_delay_s: self.expected_delay_s(),
-            silent_hours: self.silent_hours().map(str::to_owned),
+            settings: DeviceSettings {
+                expected_interval_s: self.expected_interval_s(),
+                expected_delay_s: self.expected_delay_s(),
+                silent_hours: self.silent_hours().map(str::to_owned),
+                others: self.other_settings().cloned().unwrap_or_default(),
+            },
             sensor: self.sensor().cloned().map(Box::new),
             availability: self.availability().cloned().map(Box::new),
             binding: self.binding().cloned().map(Box::new),
@@ -140,21 +149,14 @@ impl Identity {
     }
 
     pub(crate) fn describe(&mut self, description: Description) {
-        let Description {
-            location,
-            labels,
-            title,
-            route,
-            expected_interval_s,
-            expected_delay_s,
-            silent_hours,
-            sensor,
-            availability,
-            binding,
-            claimants,
-        } = description;
+        let Description { location, labels, title, route, settings, sensor, availability, binding, claimants } =
+            description;
+        let DeviceSettings { expected_interval_s, expected_delay_s, silent_hours, others } = settings;
         let labels = (!labels.is_empty()).then_some(labels);
-        let rare = RareDetails { claimants, route, sensor, availability, silent_hours, expected_delay_s };
+        let silent_hours = silent_hours.map(String::into_boxed_str);
+        let other_settings = (!others.is_empty()).then(|| Arc::new(others));
+        let rare =
+            RareDetails { claimants, route, sensor, availability, silent_hours, expected_delay_s, other_settings };
         let details = Details {
             labels,
             title: title.map(String::into_boxed_str),
@@ -208,5 +210,22 @@ impl Deref for PackedName {
 impl PartialEq for PackedName {
     fn eq(&self, other: &Self) -> bool {
         **self == **other
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::ValueRef;
+
+    #[test]
+    fn a_setting_without_a_field_passes_from_the_log_through_memory_to_a_page() {
+        let settings = BTreeMap::from([("floor".to_owned(), ValueRef::Integer(3).to_message())]);
+        let fact = message::DeviceRegistered { settings: settings.clone(), ..Default::default() };
+        let mut identity = Identity::new("a/meter".to_owned(), KindIndex(0), Class::Device, 0);
+        identity.describe(fact.description());
+        assert_eq!(message::TwinRecord::from(identity.description()).settings, settings);
+        identity.describe(Description::default());
+        assert_eq!(identity.details, None);
     }
 }

@@ -13,8 +13,11 @@ use kvarter_import::sheet::Sheet;
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_model::{DEVICE_SETTINGS, DeviceSetting, DeviceSettings};
+use kvarter_records::conversion::device_settings;
 use serde_json::json;
 
+use super::settings::SettingOptions;
 use super::{authors, hold_text, kind_of, references, release, show};
 use crate::command::priority;
 use crate::duration::{self, HoldTime};
@@ -51,7 +54,7 @@ pub(crate) struct Change {
     #[arg(value_parser = crate::device_name::parse)]
     device: DeviceName,
     /// Attributes to set
-    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = ["at", "labels", "expected_interval_s", "expected_delay_s", "silent_hours"])]
+    #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = other_changes())]
     set: Vec<(String, String)>,
     /// Place of the twin, e.g. 56.15,10.21
     #[arg(long, value_name = "LAT,LON", value_parser = value::parse_place, allow_hyphen_values = true)]
@@ -59,16 +62,8 @@ pub(crate) struct Change {
     /// Set a label and keep the others, e.g. street=Algade; `street=` removes it. Repeat it for more
     #[arg(long = "label", value_name = "NAME=VALUE", value_parser = label)]
     labels: Vec<(String, String)>,
-    /// How often the device reports, e.g. 1h; `auto`: as learnt from its readings
-    #[arg(long = "expected-interval", value_name = "TIME", value_parser = value::parse_interval)]
-    expected_interval_s: Option<u32>,
-    /// How old the device's readings may be when they arrive, e.g. 2d; `auto`: as its connector states
-    #[arg(long = "expected-delay", value_name = "TIME", value_parser = value::parse_delay)]
-    expected_delay_s: Option<u32>,
-    /// Hours in which the device may send nothing, e.g. 17:00..08:00 or 'sunset..sunrise, sat..sun'; `auto`: only the
-    /// night of a solar plant; `never`: not even that
-    #[arg(long, value_name = "HOURS", value_parser = value::parse_silent_hours)]
-    silent_hours: Option<String>,
+    #[command(flatten)]
+    settings: SettingOptions,
     /// How long to hold the values, e.g. 2h; `forever`: until you release them
     #[arg(long = "for", value_name = "TIME", value_parser = duration::parse_hold, default_value = "forever")]
     hold_time: HoldTime,
@@ -83,14 +78,17 @@ pub(crate) struct Change {
     trace: bool,
 }
 
+/// The ids of the options that change a twin without an assignment.
+fn other_changes() -> impl Iterator<Item = &'static str> {
+    ["at", "labels"].into_iter().chain(DEVICE_SETTINGS.iter().map(|setting| setting.name))
+}
+
 /// The changes to a twin's registration.
 #[derive(Debug, Default, PartialEq)]
 struct Description {
     title: Option<String>,
     place: Option<Point>,
-    expected_interval_s: Option<u32>,
-    expected_delay_s: Option<u32>,
-    silent_hours: Option<String>,
+    settings: DeviceSettings,
     /// An empty value removes its label.
     labels: BTreeMap<String, String>,
 }
@@ -109,37 +107,20 @@ impl Change {
             ensure!(title.len() <= bytes_max, "the title has {} bytes, and may have {bytes_max}", title.len());
         }
         for (name, typed) in &self.set {
-            let is_interval = name.replace(['_', '-'], "").eq_ignore_ascii_case("expectedinterval");
             let is_attribute = kind.attributes.iter().any(|attribute| attribute.name == *name);
-            ensure!(is_attribute || !is_interval, "`{name}` is no attribute: write --expected-interval {typed}");
-            let is_delay = name.replace(['_', '-'], "").eq_ignore_ascii_case("expecteddelay");
-            ensure!(is_attribute || !is_delay, "`{name}` is no attribute: write --expected-delay {typed}");
-            let is_hours = name.replace(['_', '-'], "").eq_ignore_ascii_case("silenthours");
-            ensure!(is_attribute || !is_hours, "`{name}` is no attribute: write --silent-hours {typed}");
+            let plain = name.replace(['_', '-'], "").to_ascii_lowercase();
+            if let Some(setting) = DEVICE_SETTINGS.iter().find(|setting| setting.headings[0] == plain) {
+                ensure!(is_attribute, "`{name}` is no attribute: write --{} {typed}", setting.option);
+            }
         }
-        let expected_interval_s = self.expected_interval_s;
-        if expected_interval_s.is_some() {
-            ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have an expected interval");
-            ensure!(matches!(self.hold_time, HoldTime::Forever), "an expected interval has no end: leave out --for");
+        let SettingOptions(settings) = self.settings;
+        for (setting, _) in settings.iter() {
+            let phrase = setting.phrase();
+            let has = if setting.article.is_some() { "has" } else { "have" };
+            ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have {phrase}");
+            ensure!(matches!(self.hold_time, HoldTime::Forever), "{phrase} {has} no end: leave out --for");
         }
-        let expected_delay_s = self.expected_delay_s;
-        if expected_delay_s.is_some() {
-            ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have an expected delay");
-            ensure!(matches!(self.hold_time, HoldTime::Forever), "an expected delay has no end: leave out --for");
-        }
-        let silent_hours = self.silent_hours.take();
-        if silent_hours.is_some() {
-            ensure!(kind.class() == kvarter_api::v1::KindClass::Device, "only devices have silent hours");
-            ensure!(matches!(self.hold_time, HoldTime::Forever), "silent hours have no end: leave out --for");
-        }
-        let description = Description {
-            title,
-            place: self.at,
-            expected_interval_s,
-            expected_delay_s,
-            silent_hours,
-            labels: self.labels.into_iter().collect(),
-        };
+        let description = Description { title, place: self.at, settings, labels: self.labels.into_iter().collect() };
         let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone));
         let set = set.collect::<anyhow::Result<Vec<_>>>()?;
         let is_property =
@@ -152,7 +133,8 @@ impl Change {
             }
             hold_time => format!("held {hold_time}"),
         };
-        let mut warnings = references::warnings(&self.device, &kind, values, references::Spelling::Typed, client).await?;
+        let mut warnings =
+            references::warnings(&self.device, &kind, values, references::Spelling::Typed, client).await?;
         warnings.extend(release::warning_before(&self.device, &kind, &set, client).await);
         if kind.class() == kvarter_api::v1::KindClass::Device && !set.iter().all(is_property) {
             warnings.extend(warning_of_restore(client).await);
@@ -277,24 +259,22 @@ impl Description {
             "" => format!("no label {name}"),
             value => format!("label {name}={value}"),
         });
-        let interval =
-            self.expected_interval_s.map(|seconds| format!("expected interval {}", value::interval(seconds)));
-        let delay = self.expected_delay_s.map(|seconds| format!("expected delay {}", value::interval(seconds)));
-        let hours = self.silent_hours.iter().map(|hours| format!("silent hours {}", value::silent_hours(hours)));
-        title.chain(place).chain(interval).chain(delay).chain(hours).chain(labels)
+        let settings = self.settings.iter();
+        let settings = settings.map(|(it, value)| format!("{} {}", it.words(), value::show_setting(it, &value)));
+        title.chain(place).chain(settings).chain(labels)
     }
 
     /// Registers the twin again with all that is not changed, and returns its version.
     async fn apply(self, name: &DeviceName, client: &Client) -> anyhow::Result<u64> {
-        let parts = [
-            ("the title", self.title.is_some()),
-            ("the place", self.place.is_some()),
-            ("the expected interval", self.expected_interval_s.is_some()),
-            ("the expected delay", self.expected_delay_s.is_some()),
-            ("the setting of silent hours", self.silent_hours.is_some()),
-            ("a label", !self.labels.is_empty()),
-        ];
-        let parts: Vec<_> = parts.into_iter().filter_map(|(part, is_changed)| is_changed.then_some(part)).collect();
+        let subject = |setting: &DeviceSetting| match setting.article {
+            Some(_) => format!("the {}", setting.words()),
+            None => format!("the setting of {}", setting.words()),
+        };
+        let mut parts = Vec::new();
+        parts.extend(self.title.is_some().then(|| "the title".to_owned()));
+        parts.extend(self.place.is_some().then(|| "the place".to_owned()));
+        parts.extend(self.settings.iter().map(|(setting, _)| subject(setting)));
+        parts.extend((!self.labels.is_empty()).then(|| "a label".to_owned()));
         let twin = client.twin(name, Duration::ZERO).await?.twin.unwrap_or_default();
         let Device { name, kind, location, mut labels, .. } = twin.device.unwrap_or_default();
         labels.retain(|name, _| !self.labels.contains_key(name));
@@ -304,17 +284,8 @@ impl Description {
         };
         labels.extend(self.labels.into_iter().filter(|(name, value)| is_sent(name, value)));
         let location = self.place.or(location);
-        let device = Device {
-            name,
-            kind,
-            location,
-            labels,
-            title: self.title,
-            expected_interval_s: self.expected_interval_s,
-            expected_delay_s: self.expected_delay_s,
-            silent_hours: self.silent_hours,
-            ..Device::default()
-        };
+        let device =
+            Device { name, kind, location, labels, title: self.title, ..device_settings::to_public(self.settings) };
         match client.register_all(vec![device]).await? {
             Ok(changed) => Ok(twin.version + changed as u64),
             Err(refused) => anyhow::bail!("{} was not set: {}", parts.join(" or "), refused.reason),

@@ -7,10 +7,12 @@ use kvarter_conventions::{DRILL_LABEL, drill_district_warning};
 use kvarter_import::value::{self, parse_kind_name};
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::conversion::device_settings;
 use serde_json::json;
 
 use super::bind::{added, parse_address};
 use super::connector::NamedConnector;
+use super::settings::SettingOptions;
 use super::{change, references, shared_euis, show};
 use crate::call::succeed_if;
 use crate::query::label;
@@ -33,16 +35,8 @@ pub(crate) struct Registration {
     /// Display name, e.g. Bøgevej 12
     #[arg(long)]
     title: Option<String>,
-    /// How often the device reports, e.g. 1h; `auto`: as learnt from its readings
-    #[arg(long = "expected-interval", value_name = "TIME", value_parser = value::parse_interval)]
-    expected_interval_s: Option<u32>,
-    /// How old the device's readings may be when they arrive, e.g. 2d; `auto`: as its connector states
-    #[arg(long = "expected-delay", value_name = "TIME", value_parser = value::parse_delay)]
-    expected_delay_s: Option<u32>,
-    /// Hours in which the device may send nothing, e.g. 17:00..08:00 or 'sunset..sunrise, sat..sun'; `auto`: only the
-    /// night of a solar plant; `never`: not even that
-    #[arg(long, value_name = "HOURS", value_parser = value::parse_silent_hours)]
-    silent_hours: Option<String>,
+    #[command(flatten)]
+    settings: SettingOptions,
     /// Bind the device to this connector, as DISTRICT/NAME: see `kvarter twin bind --help`
     #[arg(long, value_name = "CONNECTOR", value_parser = crate::device_name::parse_connector)]
     connector: Option<DeviceName>,
@@ -67,10 +61,7 @@ impl Registration {
             location: self.at,
             labels: self.labels.into_iter().collect(),
             title: self.title,
-            expected_interval_s: self.expected_interval_s,
-            expected_delay_s: self.expected_delay_s,
-            silent_hours: self.silent_hours,
-            ..Device::default()
+            ..device_settings::to_public(self.settings.0)
         };
         let mut warnings = Vec::new();
         let mut assignments = String::new();

@@ -13,6 +13,7 @@ use kvarter_conventions::{short, unit_symbol};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
 use kvarter_kit::time;
+use kvarter_records::conversion::device_settings;
 use serde_json::{Map, Value as Json};
 
 use super::{authors, availability, hold_text, holder, labels, plant, references, release, running};
@@ -52,7 +53,9 @@ pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, out
         let labels: Vec<_> = device.labels.iter().map(|(name, text)| (name, Value::from(text.as_str()))).collect();
         let labels = labels.iter().filter(|(name, _)| twin.value(name).is_none()).map(|(name, it)| (name.as_str(), it));
         let values = kind.attributes.iter().filter_map(|it| Some((it.name.as_str(), twin.value(&it.name)?)));
-        for warning in references::warnings(name, &kind, values.chain(labels), references::Spelling::Stored, client).await? {
+        for warning in
+            references::warnings(name, &kind, values.chain(labels), references::Spelling::Stored, client).await?
+        {
             output.line(format!("warning: {}", warning.replace(char::is_control, " ")))?;
         }
     }
@@ -235,6 +238,12 @@ impl Shown<'_> {
         lines.extend(self.twin.reporting.map(expectation));
         lines.extend(expected_delay(device.expected_delay_s, self.twin.reporting.unwrap_or_default()));
         lines.extend(silent_hours(device.silent_hours.as_deref(), self.twin.reporting.unwrap_or_default()));
+        for (setting, value) in device_settings::from_public(&device).iter() {
+            // The lines above have the settings with a field.
+            if device.settings.contains_key(setting.name) {
+                lines.push(format!("{}: {}", setting.words(), value::show_setting(setting, &value)));
+            }
+        }
         if !self.twin.device_id.is_empty() {
             lines.push(format!("id {}", self.twin.device_id));
         }

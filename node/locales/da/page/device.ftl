@@ -145,6 +145,7 @@ page-device-silent-hours-never = Den forventes at melde hele døgnet.
 page-device-silent-hours-set = Den må være tavs på disse tidspunkter: { $hours }.
 page-device-silent-hours-solar = Den må være tavs fra to timer før solnedgang til to timer efter solopgang.
 page-device-silent-hours-now = Det gælder nu.
+page-device-setting-invalid = Skriv et helt tal fra { $min } til { $max }.
 
 page-holder-repair = reparationen
 page-repair-out = Ude af drift

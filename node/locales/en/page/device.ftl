@@ -151,6 +151,7 @@ page-device-silent-hours-never = It is expected at all hours.
 page-device-silent-hours-set = It may be silent at these times: { $hours }.
 page-device-silent-hours-solar = It may be silent from two hours before sunset until two hours after sunrise.
 page-device-silent-hours-now = That applies now.
+page-device-setting-invalid = Write a whole number from { $min } to { $max }.
 
 ## Repairs and exemptions.
 

@@ -26,7 +26,7 @@ const declarations = texts.map(({ id, value }) => `  "${id}": ${argumentsOf(valu
 writeFileSync(join(here, "page-texts.d.ts"), `interface PageTexts {\n${declarations.join("")}}\n`);
 
 const script = readAll("../web", ".js");
-const rust = readAll("../src", ".rs");
+const rust = readAll("../src", ".rs") + readAll("../../../../actors/model/src", "device_settings.rs");
 const named = [...script.matchAll(/\b(?:t|inAllLanguages|vocabulary)\("([\w-]+)"/g), ...rust.matchAll(/"page-([\w-]+)"/g)].map(([, id]) => id);
 const groups = [...script.matchAll(/\b(?:t|optionalText|vocabulary)\(`([\w-]+)-\$|\btitled\("([\w-]+)"/g)].map(([, ofTemplate, ofChoices]) => `${ofTemplate ?? ofChoices}-`);
 const faults = [

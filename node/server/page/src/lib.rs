@@ -88,6 +88,8 @@ pub struct PageConfig {
     pub portal: Option<String>,
     /// Symbols of units by their codes.
     pub units: BTreeMap<&'static str, &'static str>,
+    /// The settings of devices, each as the type `DeviceSetting` of `web/types.js`.
+    pub device_settings: Vec<serde_json::Value>,
     /// For work on the page: files in this directory replace the built-in ones.
     pub files: Option<PathBuf>,
     pub languages: Languages,
@@ -109,6 +111,7 @@ pub struct Page {
     portal: Option<String>,
     map: Option<PathBuf>,
     units: BTreeMap<&'static str, &'static str>,
+    device_settings: Vec<serde_json::Value>,
 }
 
 impl Page {
@@ -132,6 +135,7 @@ impl Page {
             portal: config.portal,
             map: config.map,
             units: config.units,
+            device_settings: config.device_settings,
         }
     }
 
@@ -311,6 +315,7 @@ impl Page {
             "portal": self.portal,
             "streets": self.map.is_some(),
             "units": self.units,
+            "deviceSettings": self.device_settings,
         });
         let mut response = json(&answer);
         response.headers_mut().insert(SET_COOKIE, self.cookie(session));

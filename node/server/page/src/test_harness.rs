@@ -110,6 +110,7 @@ pub(crate) fn config(admission: &Arc<Everybody>, provider: Option<Provider>) -> 
         map: None,
         portal: None,
         units: BTreeMap::new(),
+        device_settings: Vec::new(),
         files: None,
         languages: kvarter_languages::test_harness::languages(),
     }

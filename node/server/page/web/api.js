@@ -6,7 +6,7 @@ import { pause } from "./wait.js";
 /**
  * @typedef {{
  *   client: string, control: boolean, node?: number, nodes: {id: number, address: string}[], pass: string, streets: boolean,
- *   units: Record<string, string>, portal?: string | null,
+ *   units: Record<string, string>, deviceSettings: DeviceSetting[], portal?: string | null,
  * }} Session
  */
 

@@ -6,7 +6,11 @@
  * @typedef {{
  *   name: string, kind: string, location?: {latitude?: number, longitude?: number}, labels?: Record<string, string>,
  *   title?: string, properties?: Record<string, Value>, expectedIntervalS?: number, expectedDelayS?: number, silentHours?: string,
+ *   settings?: Record<string, Value>,
  * }} Device
+ * @typedef {{
+ *   name: string, format: "seconds" | "integer" | "hours", min?: number, max?: number, field?: string, buttonText: string, inputText: string,
+ * }} DeviceSetting A row of `DEVICE_SETTINGS` in `kvarter-model`. Without a `field`, its value is in `Device.settings`.
  * @typedef {{attribute: string, value?: Value, observeTime?: string, quality?: string, sentences?: Title, replacedSentences?: Title,
  *   doubtSentences?: Title}} Reported
  * @typedef {{attribute: string, value?: Value, priority?: string, holder?: string, untilTime?: string, caller?: string, bound?: string}} Desired

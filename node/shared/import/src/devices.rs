@@ -71,10 +71,11 @@ pub struct ListOptions {
     /// Sheet of the workbook; by default the first with a column of ids
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
-    /// Columns of properties, and of the fields id, kind, district, title, expected_interval, expected_delay,
-    /// silent_hours, place, geometry, latitude, longitude, x and y. To state a column's unit, write
-    /// `binCapacity[m3]=Size`; for a label, `label:street=Vej`
-    #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',')]
+    #[arg(long, value_name = "FIELD=COLUMN", value_delimiter = ',', help = format!(
+        "Columns of properties, and of the fields id, kind, district, title, {}, place, geometry, latitude, longitude, \
+         x and y. To state a column's unit, write `binCapacity[m3]=Size`; for a label, `label:street=Vej`",
+        columns::Field::setting_names()
+    ))]
     map: Vec<Mapping>,
     /// Columns that become labels, which every reader sees. Other columns without a meaning for Kvarter are left out
     #[arg(long = "label", value_name = "COLUMN", value_delimiter = ',')]

@@ -9,7 +9,6 @@ use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::short;
 use kvarter_kit::or_empty;
 use kvarter_kit::progress::Progress;
-use kvarter_model::interval::{check_delay, check_interval};
 use kvarter_model::{Class, Kind, check_description, message};
 use kvarter_records::Kind as _;
 use kvarter_records::conversion::{Registration, kind_from_public};
@@ -204,10 +203,9 @@ fn stored_form(device: Device, kind: &Kind) -> anyhow::Result<Registration> {
     let route = registration.route.as_ref().map(|route| (route.gateway.as_str(), route.address.as_str()));
     check_description(registration.location, registration.title.as_deref(), route, &registration.labels)
         .map_err(anyhow::Error::msg)?;
-    check_interval(registration.expected_interval_s.unwrap_or(0), kind).map_err(anyhow::Error::msg)?;
-    check_delay(registration.expected_delay_s.unwrap_or(0), kind).map_err(anyhow::Error::msg)?;
-    let has_silent_hours = registration.silent_hours.as_ref().is_some_and(|hours| !hours.is_empty());
-    ensure!(!has_silent_hours || kind.class == Class::Device, "only devices have silent hours");
+    for (setting, value) in registration.settings.iter() {
+        setting.check(&value, kind).map_err(anyhow::Error::msg)?;
+    }
     let twin = registration.name.short();
     for (name, given) in &mut registration.properties {
         let (_, value) = kind.accept_registered(name, given, &twin).map_err(anyhow::Error::msg)?;
@@ -225,8 +223,6 @@ fn has(before: Device, wanted: &Registration) -> bool {
     before.location == wanted.location
         && before.labels == wanted.labels
         && wanted.title.as_ref().is_none_or(|title| *title == before.title.unwrap_or_default())
-        && wanted.expected_interval_s.is_none_or(|seconds| seconds == before.expected_interval_s.unwrap_or(0))
-        && wanted.expected_delay_s.is_none_or(|seconds| seconds == before.expected_delay_s.unwrap_or(0))
-        && wanted.silent_hours.as_ref().is_none_or(|hours| *hours == before.silent_hours.unwrap_or_default())
+        && wanted.settings.iter().all(|(setting, value)| value == before.settings.value(setting).unwrap_or_default())
         && wanted.properties.iter().all(has_property)
 }

@@ -1,5 +1,6 @@
 //! Attribute values as text for people.
 
+mod setting;
 mod typed;
 
 use std::collections::BTreeMap;
@@ -7,10 +8,10 @@ use std::collections::BTreeMap;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Point, Value, ValueType, value};
 use kvarter_conventions::unit_symbol;
-use kvarter_model::interval::SET_MAX_S;
 use serde_json::{Value as Json, json};
 
 pub use kvarter_kit::arguments::{kind_name, parse_kind_name};
+pub use setting::{parse_setting, show_setting};
 pub use typed::{check_length, read, read_row, show};
 
 /// Reads `name=value`. The value is read by `parse_as` once the kind is known.
@@ -22,39 +23,10 @@ pub fn parse_assignment(text: &str) -> Result<(String, String), String> {
     Ok((name.to_owned(), value.to_owned()))
 }
 
-/// Reads a device's expected interval, in seconds. `auto` is 0, which removes it.
-pub fn parse_interval(text: &str) -> Result<u32, String> {
-    let typed = text.trim().to_lowercase();
-    if typed == "auto" {
-        return Ok(0);
-    }
-    let whole = kvarter_kit::parse_duration(&typed).ok().filter(|interval| interval.subsec_nanos() == 0);
-    let seconds = whole.and_then(|interval| u32::try_from(interval.as_secs()).ok());
-    let seconds = seconds.filter(|seconds| (1..=SET_MAX_S).contains(seconds));
-    seconds.ok_or_else(|| format!("`{text}` is no interval: write a time from 1s to 31d, such as 15m or 1h, or `auto`"))
-}
-
-/// Reads a device's expected delay, in seconds. `auto` is 0, which removes it.
-pub fn parse_delay(text: &str) -> Result<u32, String> {
-    parse_interval(text).map_err(|_no_interval| {
-        format!("`{text}` is no delay: write a time from 1s to 31d, such as 6h or 2d, or `auto`")
-    })
-}
-
-/// Reads a device's silent hours, and returns them as they are stored. `auto` is the empty text, which removes them.
-pub fn parse_silent_hours(text: &str) -> Result<String, String> {
-    kvarter_records::SilentHours::normalise(text)
-}
-
-/// The reverse of [`parse_silent_hours`].
-pub fn silent_hours(stored: &str) -> &str {
-    if stored.is_empty() { "auto" } else { stored }
-}
-
-/// The reverse of [`parse_interval`] and [`parse_delay`].
+/// An interval or a delay as people type it. Zero is `auto`.
 pub fn interval(seconds: u32) -> String {
     match seconds {
-        0 => "auto".to_owned(),
+        0 => setting::AUTO.to_owned(),
         _ => kvarter_conventions::duration_text(std::time::Duration::from_secs(seconds.into())),
     }
 }

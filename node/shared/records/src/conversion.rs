@@ -1,6 +1,7 @@
 //! Converts between the messages of the public API and the model. Conversions from the public side name the wrong
 //! field; conversions to it cannot fail.
 
+pub mod device_settings;
 pub mod kind;
 mod registration;
 pub mod schedule;

@@ -1,5 +1,5 @@
-//! The fields that an imported list of devices can set on a twin, as one map, so that titles, locations, labels and
-//! properties are compared and reverted in the same way.
+//! The fields that an imported list of devices can set on a twin, as one map, so that titles, locations, settings,
+//! labels and properties are compared and reverted in the same way.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -9,13 +9,10 @@ use prost::Message as _;
 use ring::digest::{SHA256, digest};
 
 use crate::message::{self, FieldChange};
-use crate::{Kind, TwinRef};
+use crate::{DeviceSetting, DeviceSettings, Kind, TwinRef};
 
 const TITLE: &str = "title";
 const PLACE: &str = "place";
-const INTERVAL: &str = "expected_interval";
-const DELAY: &str = "expected_delay";
-const SILENT_HOURS: &str = "silent_hours";
 pub(super) const LABEL: &str = "label:";
 pub(super) const PROPERTY: &str = "property:";
 const DIGEST_BYTES: usize = 8;
@@ -29,9 +26,9 @@ impl Fields {
         let mut fields = Self::default();
         fields.put(TITLE, description.title.map(Content::Text));
         fields.put(PLACE, description.location.map(Content::Point));
-        fields.put(INTERVAL, description.expected_interval_s.map(|seconds| Content::Integer(seconds.into())));
-        fields.put(DELAY, description.expected_delay_s.map(|seconds| Content::Integer(seconds.into())));
-        fields.put(SILENT_HOURS, description.silent_hours.map(Content::Text));
+        for (setting, value) in description.settings.iter() {
+            fields.put(setting.name, value.kind);
+        }
         for (key, text) in twin.labels() {
             fields.put(&format!("{LABEL}{key}"), Some(Content::Text(text.clone())));
         }
@@ -85,10 +82,15 @@ pub(super) fn restoring(twin: TwinRef<'_>, changes: &[&FieldChange]) -> message:
         labels: twin.labels().clone(),
         ..Default::default()
     };
+    let mut settings = DeviceSettings::default();
     for change in changes {
-        restore(&mut device, &change.field, change.before.clone().unwrap_or_default());
+        let before = change.before.clone().unwrap_or_default();
+        match DeviceSetting::named(&change.field) {
+            Some(setting) => settings.set(setting, Some(before)),
+            None => restore(&mut device, &change.field, before),
+        }
     }
-    device
+    device.with_device_settings(settings)
 }
 
 fn restore(device: &mut message::DeviceRegistration, field: &str, value: message::Value) {
@@ -105,12 +107,6 @@ fn restore(device: &mut message::DeviceRegistration, field: &str, value: message
             (TITLE, _) => device.title = Some(String::new()),
             (PLACE, Some(Content::Point(place))) => device.location = Some(place),
             (PLACE, _) => device.location = None,
-            (INTERVAL, Some(Content::Integer(seconds))) => device.expected_interval_s = u32::try_from(seconds).ok(),
-            (INTERVAL, _) => device.expected_interval_s = Some(0),
-            (DELAY, Some(Content::Integer(seconds))) => device.expected_delay_s = u32::try_from(seconds).ok(),
-            (DELAY, _) => device.expected_delay_s = Some(0),
-            (SILENT_HOURS, Some(Content::Text(hours))) => device.silent_hours = Some(hours),
-            (SILENT_HOURS, _) => device.silent_hours = Some(String::new()),
             _ => {}
         }
     }

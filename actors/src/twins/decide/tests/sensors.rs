@@ -361,5 +361,5 @@ fn silent_hours_outlast_an_exchange() {
     shard.ask(exchange("new", None, None));
     let description = shard.state.device_named(METER).unwrap().description();
     assert!(description.sensor.is_some());
-    assert_eq!(description.silent_hours.as_deref(), Some("17:00..08:00"));
+    assert_eq!(description.settings.silent_hours.as_deref(), Some("17:00..08:00"));
 }

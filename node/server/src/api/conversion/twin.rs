@@ -6,7 +6,7 @@ use std::time::Duration;
 use kvarter_actors::{Attribute, AttributeNumber, Catalog, Description, DesiredValue, Kind, Priority, message};
 use kvarter_api::v1;
 use kvarter_conventions::{DeviceId, DeviceName};
-use kvarter_records::conversion::Registration;
+use kvarter_records::conversion::{Registration, device_settings};
 use kvarter_records::translation::complete_category;
 use tonic::Status;
 
@@ -198,8 +198,7 @@ fn properties(twin: &message::Twin, kind: &Kind) -> BTreeMap<String, v1::Value> 
 
 /// Builds the public description of a device. `name` is the short name, `{district}/{device}`.
 pub(crate) fn device_to_public(name: &str, kind: &str, description: Description) -> v1::Device {
-    let Description { location, labels, title, route, expected_interval_s, expected_delay_s, silent_hours, .. } =
-        description;
+    let Description { location, labels, title, route, settings, .. } = description;
     let labels = std::sync::Arc::unwrap_or_clone(labels);
     let location = location.map(|location| value::point_to_public(location.into()));
     v1::Device {
@@ -209,10 +208,7 @@ pub(crate) fn device_to_public(name: &str, kind: &str, description: Description)
         labels,
         title,
         route: route.map(|route| v1::Route { gateway: route.gateway, address: route.address }),
-        expected_interval_s,
-        expected_delay_s,
-        silent_hours,
-        ..v1::Device::default()
+        ..device_settings::to_public(settings)
     }
 }
 
@@ -251,18 +247,8 @@ pub fn registration_from_public(
     device: v1::Device,
     field: &str,
 ) -> Result<(DeviceName, message::DeviceRegistration), Status> {
-    let Registration {
-        name,
-        kind,
-        location,
-        labels,
-        title,
-        properties,
-        route,
-        expected_interval_s,
-        expected_delay_s,
-        silent_hours,
-    } = Registration::from_public(device, field).map_err(status::of_invalid)?;
+    let Registration { name, kind, location, labels, title, properties, route, settings } =
+        Registration::from_public(device, field).map_err(status::of_invalid)?;
     let route = route.map(|v1::Route { gateway, address }| Box::new(message::Route { gateway, address }));
     let registration = message::DeviceRegistration {
         name: name.short(),
@@ -272,11 +258,9 @@ pub fn registration_from_public(
         title,
         properties,
         route,
-        expected_interval_s,
-        expected_delay_s,
-        silent_hours,
+        ..Default::default()
     };
-    Ok((name, registration))
+    Ok((name, registration.with_device_settings(settings)))
 }
 
 /// Converts the desired values to set, found in `field` of the request.

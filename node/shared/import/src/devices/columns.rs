@@ -1,4 +1,4 @@
-//! Finds the columns that mean the same for all kinds: id, kind, district, title, place and expected interval.
+//! Finds the columns that mean the same for all kinds: id, kind, district, title, place and settings.
 
 mod field;
 
@@ -224,7 +224,7 @@ impl Wanted {
         // A column `device` has the districts itself.
         let has_districts = self.has_district || find(&names, &["device"]).is_some();
         let mut fields = BTreeMap::new();
-        for (field, known_headings) in Field::NAMES {
+        for (field, known_headings) in Field::all() {
             let column = match field {
                 _ if mapped.contains_key(&field) => mapped[&field],
                 Field::Id => match find(&names, known_headings) {
@@ -237,7 +237,7 @@ impl Wanted {
                 Field::District if !has_districts => {
                     find(&names, known_headings).or(find(&unlabelled, &DANISH_DISTRICTS))
                 }
-                Field::ExpectedInterval | Field::ExpectedDelay => find(&without_units, known_headings),
+                _ if field.is_time() => find(&without_units, known_headings),
                 Field::Geometry => find(&unlabelled, known_headings),
                 Field::Latitude | Field::Longitude => {
                     find(&names, known_headings).or(find(&coordinates, known_headings))

@@ -12,10 +12,11 @@ use kvarter_api::v1::{Attribute, Device, Kind, KindClass, Twin, Value};
 use kvarter_conventions::{short, unit_symbol};
 use kvarter_kit::time;
 use kvarter_model::fieldbus;
+use kvarter_records::conversion::device_settings;
 use prost::Message as _;
 use serde_json::{Value as Json, json};
 
-use crate::devices::columns::{Field, is_field};
+use crate::devices::columns::is_field;
 use crate::devices::heading::{DEVICE_ID, REMOVE, Role};
 use crate::devices::layout::{geometry_attribute, is_removable, settable};
 use crate::devices::property::is_equivalent;
@@ -170,14 +171,8 @@ impl Cells {
         let known = self.kinds.get(&device.kind);
         let (kind, properties) = known.with_context(|| format!("the kind `{}` is new: try again", device.kind))?;
         let mut cells = BTreeMap::new();
-        if let Some(seconds) = device.expected_interval_s {
-            cells.insert((Role::Property, Field::ExpectedInterval.name().to_owned()), json!(value::interval(seconds)));
-        }
-        if let Some(seconds) = device.expected_delay_s {
-            cells.insert((Role::Property, Field::ExpectedDelay.name().to_owned()), json!(value::interval(seconds)));
-        }
-        if let Some(hours) = &device.silent_hours {
-            cells.insert((Role::Property, Field::SilentHours.name().to_owned()), json!(hours));
+        for (setting, value) in device_settings::from_public(device).iter() {
+            cells.insert((Role::Property, setting.name.to_owned()), json!(value::show_setting(setting, &value)));
         }
         for attribute in &kind.attributes {
             let name = &attribute.name;

@@ -180,12 +180,13 @@ impl Layout {
                 "there is no room for the label `street`; to set it, add --map 'label:street={text}'"
             )));
         }
-        if plain(&heading.name) == "interval" && !columns.has(Field::ExpectedInterval) {
+        let lacks = |name| Field::named(name).is_some_and(|field| !columns.has(field));
+        if plain(&heading.name) == "interval" && lacks("expected_interval") {
             return Some(remark::needs_mapping(format!(
                 "if `{text}` says how often the devices report, add --map 'expected_interval={text}'"
             )));
         }
-        if resembles_silent_hours(&plain(text)) && !columns.has(Field::SilentHours) {
+        if resembles_silent_hours(&plain(text)) && lacks("silent_hours") {
             return Some(remark::needs_mapping(format!(
                 "if `{text}` says when the devices may send nothing, add --map 'silent_hours={text}'"
             )));

@@ -10,7 +10,8 @@ use kvarter_api::v1::{Device, Kind, KindClass};
 use kvarter_conventions::{ID_LABEL, eui};
 use kvarter_geo::Crs;
 use kvarter_model::labels::STREET_LABEL;
-use kvarter_model::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
+use kvarter_model::{DEVICE_SETTINGS, DeviceSettings, LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
+use kvarter_records::conversion::device_settings;
 
 use super::columns::{Columns, Field, Mapping, Target, Wanted};
 use super::dev_eui::DEV_EUI_LABEL;
@@ -224,16 +225,15 @@ impl List {
         let (name, foreign_id) = self.name(row)?;
         let places = PlaceReader { columns: &self.columns, numbers: &self.numbers, crs: &self.crs };
         let located = places.read(row, layout.geometry().is_some())?;
-        let kind = layout.kind.name.clone();
-        let mut device = Device { name: name.to_string(), kind, location: located.place, ..Device::default() };
 
+        let mut values = BTreeMap::new();
         let properties = PropertyReader { places: &places, zone: &self.zone, district: name.district() };
         for property in &layout.properties {
             let Some(value) = properties.read(property, row.get(property.column).unwrap_or_default())? else {
                 continue;
             };
             let attribute = &property.attribute.name;
-            if device.properties.insert(attribute.clone(), value.clone()).is_some_and(|other| other != value) {
+            if values.insert(attribute.clone(), value.clone()).is_some_and(|other| other != value) {
                 return Err(Refusal::cell(property.column, remark::two_values(attribute)));
             }
         }
@@ -242,17 +242,19 @@ impl List {
         {
             let shape = properties.shape(attribute, &geometry);
             let shape = shape.map_err(|reason| Refusal::cell(column, reason.of_property(&attribute.name)))?;
-            device.properties.entry(attribute.name.clone()).or_insert(shape);
+            values.entry(attribute.name.clone()).or_insert(shape);
         }
 
         let title = self.columns.cell(row, Field::Title);
         let is_title_left_out = title.len() > TITLE_BYTES_MAX;
-        if !title.is_empty() && !is_title_left_out {
-            device.title = Some(title.to_owned());
-        }
-        device.expected_interval_s = self.seconds(row, Field::ExpectedInterval, value::parse_interval)?;
-        device.expected_delay_s = self.seconds(row, Field::ExpectedDelay, value::parse_delay)?;
-        device.silent_hours = self.silent_hours(row)?;
+        let mut device = Device {
+            name: name.to_string(),
+            kind: layout.kind.name.clone(),
+            location: located.place,
+            title: (!title.is_empty() && !is_title_left_out).then(|| title.to_owned()),
+            properties: values,
+            ..device_settings::to_public(self.settings(row)?)
+        };
         let labels_left_out = add_labels(&mut device.labels, row, layout, foreign_id);
         if layout.is_dev_eui_guessed && device.labels.get(DEV_EUI_LABEL).is_some_and(|id| eui(id).is_none()) {
             device.labels.remove(DEV_EUI_LABEL);
@@ -283,34 +285,25 @@ impl List {
         Ok(named.map(|it| it.attribute.name.clone()).collect())
     }
 
-    /// Reads the time in `field`. A plain number has the unit that `--map` gives, or else that of its heading.
-    fn seconds(
-        &self,
-        row: &StringRecord,
-        field: Field,
-        parse: fn(&str) -> Result<u32, String>,
-    ) -> Result<Option<u32>, Refusal> {
-        let Some(column) = self.columns.index(field) else { return Ok(None) };
-        let cell = self.columns.cell(row, field);
-        if is_missing(cell) {
-            return Ok(None);
+    /// Reads the settings. A time that is a plain number has the unit that `--map` gives, or else that of its heading.
+    fn settings(&self, row: &StringRecord) -> Result<DeviceSettings, Refusal> {
+        let mut settings = DeviceSettings::default();
+        for (index, setting) in DEVICE_SETTINGS.iter().enumerate() {
+            let field = Field::Setting(index);
+            let cell = self.columns.cell(row, field);
+            let Some(column) = self.columns.index(field).filter(|_| !is_missing(cell)) else { continue };
+            let mapping = self.wanted.mappings.iter().find(|mapping| mapping.target == Target::Field(field));
+            let mapped_unit = mapping.and_then(|mapping| mapping.time_unit.as_ref());
+            let typed = match mapped_unit.or(self.columns.headings[column].unit.as_ref()) {
+                Some(unit) if field.is_time() && cell.bytes().all(|byte| byte.is_ascii_digit()) => {
+                    format!("{cell} {unit}")
+                }
+                _ => cell.to_owned(),
+            };
+            let value = value::parse_setting(setting, &typed).map_err(|reason| Refusal::cell(column, reason.into()))?;
+            settings.set(setting, Some(value));
         }
-        let mapping = self.wanted.mappings.iter().find(|mapping| mapping.target == Target::Field(field));
-        let mapped_unit = mapping.and_then(|mapping| mapping.time_unit.as_ref());
-        let typed = match mapped_unit.or(self.columns.headings[column].unit.as_ref()) {
-            Some(unit) if cell.bytes().all(|byte| byte.is_ascii_digit()) => format!("{cell} {unit}"),
-            _ => cell.to_owned(),
-        };
-        parse(&typed).map(Some).map_err(|reason| Refusal::cell(column, reason.into()))
-    }
-
-    fn silent_hours(&self, row: &StringRecord) -> Result<Option<String>, Refusal> {
-        let Some(column) = self.columns.index(Field::SilentHours) else { return Ok(None) };
-        let cell = self.columns.cell(row, Field::SilentHours);
-        if is_missing(cell) {
-            return Ok(None);
-        }
-        value::parse_silent_hours(cell).map(Some).map_err(|reason| Refusal::cell(column, reason.into()))
+        Ok(settings)
     }
 }
 

@@ -31,7 +31,7 @@ pub struct ReplayLists {
     #[arg(long, value_parser = value::parse_kind_name)]
     kind: Option<String>,
     /// Without a list: when the devices may send nothing, e.g. 17:00..08:00
-    #[arg(long, value_name = "HOURS", value_parser = value::parse_silent_hours, conflicts_with = "devices")]
+    #[arg(long, value_name = "HOURS", value_parser = kvarter_records::SilentHours::normalise, conflicts_with = "devices")]
     silent_hours: Option<String>,
     /// Coordinate system of the places, e.g. EPSG:25832
     #[arg(long, value_name = "EPSG:CODE", requires = "devices")]

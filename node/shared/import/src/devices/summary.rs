@@ -5,7 +5,8 @@ use std::fmt;
 
 use kvarter_api::v1::Point;
 use kvarter_conventions::unit_symbol;
-use kvarter_model::{LABEL_VALUE_BYTES_MAX, LABELS_MAX, TITLE_BYTES_MAX};
+use kvarter_model::message::{Value, value::Kind as Content};
+use kvarter_model::{DEVICE_SETTINGS, LABEL_VALUE_BYTES_MAX, LABELS_MAX, SettingFormat, TITLE_BYTES_MAX};
 use serde_json::{Value as Json, json};
 
 use super::heading::Role;
@@ -176,14 +177,14 @@ fn kind_lines(list: &List, layout: &Layout, group: &Group, filled: &[u64]) -> Ve
         };
         lines.push(format!("  {}{source}: {}{}", attribute.name, devices(values.count), range.trim_end()));
     }
-    for (seconds, count) in &group.intervals {
-        lines.push(format!("  expected interval {}: {}", crate::value::interval(*seconds), devices(*count)));
-    }
-    for (seconds, count) in &group.delays {
-        lines.push(format!("  expected delay {}: {}", crate::value::interval(*seconds), devices(*count)));
-    }
-    if group.silent_hours > 0 {
-        lines.push(format!("  silent hours: {}", devices(group.silent_hours)));
+    for (&(index, integer), count) in &group.settings {
+        let setting = &DEVICE_SETTINGS[index];
+        let mut subject = setting.words();
+        if setting.format != SettingFormat::Hours {
+            let value = Value { kind: integer.map(Content::Integer) };
+            subject += &format!(" {}", crate::value::show_setting(setting, &value));
+        }
+        lines.push(format!("  {subject}: {}", devices(*count)));
     }
     lines
 }

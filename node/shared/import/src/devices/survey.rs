@@ -5,8 +5,11 @@ use std::collections::{BTreeMap, BTreeSet};
 use anyhow::{bail, ensure};
 use kvarter_api::v1::{KindClass, Point};
 use kvarter_conventions::{district_of, last_part};
+use kvarter_model::DEVICE_SETTINGS;
+use kvarter_model::message::value::Kind as Content;
+use kvarter_records::conversion::device_settings;
 
-use super::columns::Target;
+use super::columns::{Field, Target};
 use super::layout::property_named;
 use super::list::{Entry, List};
 use super::pass::{EvaluatedRow, Filled};
@@ -39,12 +42,8 @@ pub(super) struct Group {
     pub(super) count: u64,
     /// By attribute.
     pub(super) properties: BTreeMap<String, Values>,
-    /// How many get each expected interval, by its seconds.
-    pub(super) intervals: BTreeMap<u32, u64>,
-    /// How many get each expected delay, by its seconds.
-    pub(super) delays: BTreeMap<u32, u64>,
-    /// How many get silent hours, or lose them.
-    pub(super) silent_hours: u64,
+    /// How many get a setting or lose it, by its index in [`DEVICE_SETTINGS`] and its value, if that is an integer.
+    pub(super) settings: BTreeMap<(usize, Option<i64>), u64>,
 }
 
 #[derive(Default)]
@@ -144,13 +143,12 @@ impl<'l> Survey<'l> {
         }
         let group = self.groups.entry(&layout.kind.name).or_default();
         group.count += 1;
-        if let Some(seconds) = device.expected_interval_s {
-            *group.intervals.entry(seconds).or_default() += 1;
+        let settings = device_settings::from_public(&device);
+        for (index, setting) in DEVICE_SETTINGS.iter().enumerate() {
+            let Some(value) = settings.value(setting) else { continue };
+            let integer = if let Some(Content::Integer(integer)) = value.kind { Some(integer) } else { None };
+            *group.settings.entry((index, integer)).or_default() += 1;
         }
-        if let Some(seconds) = device.expected_delay_s {
-            *group.delays.entry(seconds).or_default() += 1;
-        }
-        group.silent_hours += u64::from(device.silent_hours.is_some());
         for (attribute, value) in device.properties {
             let values = group.properties.entry(attribute).or_default();
             values.count += 1;
@@ -200,8 +198,8 @@ impl<'l> Survey<'l> {
                 filled.keys().any(|kind| property_named(&layouts[kind].kind, name).is_some()),
                 remark::needs_mapping(format!(
                     "--map: `{name}` is neither a field (id, kind, district, title, place, geometry, latitude, longitude, \
-                     x, y, expected_interval, expected_delay, silent_hours) nor a property of the list's kinds: \
-                     see `kvarter kind get {first_kind}`"
+                     x, y, {}) nor a property of the list's kinds: see `kvarter kind get {first_kind}`",
+                    Field::setting_names()
                 ))
             );
         }

@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use kvarter_api::v1;
 use kvarter_conventions::{DeviceName, MalformedName};
-use kvarter_model::message;
+use kvarter_model::{DeviceSettings, message};
 
-use super::{Invalid, value};
+use super::{Invalid, device_settings, value};
 
 pub struct Registration {
     pub name: DeviceName,
@@ -16,18 +16,20 @@ pub struct Registration {
     pub title: Option<String>,
     pub properties: BTreeMap<String, message::Value>,
     pub route: Option<v1::Route>,
-    pub expected_interval_s: Option<u32>,
-    pub expected_delay_s: Option<u32>,
-    pub silent_hours: Option<String>,
+    pub settings: DeviceSettings,
 }
 
 impl Registration {
-    /// The device under `field` of a request. Its shard checks kind, labels and properties.
+    /// The device under `field` of a request. Its shard checks kind, labels, properties and the values of settings.
     pub fn from_public(device: v1::Device, field: &str) -> Result<Self, Invalid> {
         let malformed = |error: MalformedName| Invalid::new(format!("{field}.name"), error.to_string());
         let name = device.name.parse().map_err(malformed)?;
         let place = |point: &v1::Point| value::place_from_public(point, &format!("{field}.location"));
         let location = device.location.as_ref().map(place).transpose()?;
+        if let Some(unknown) = device.settings.keys().find(|key| DeviceSettings::version_of_key(key).is_none()) {
+            return Err(Invalid::new(format!("{field}.settings"), format!("this map has no setting `{unknown}`")));
+        }
+        let settings = device_settings::from_public(&device);
         let mut properties = BTreeMap::new();
         for (attribute, given) in device.properties {
             let value = match given.kind {
@@ -36,18 +38,7 @@ impl Registration {
             };
             properties.insert(attribute, value);
         }
-        let v1::Device { kind, labels, title, route, expected_interval_s, expected_delay_s, silent_hours, .. } = device;
-        Ok(Self {
-            name,
-            kind,
-            location,
-            labels,
-            title,
-            properties,
-            route,
-            expected_interval_s,
-            expected_delay_s,
-            silent_hours,
-        })
+        let v1::Device { kind, labels, title, route, .. } = device;
+        Ok(Self { name, kind, location, labels, title, properties, route, settings })
     }
 }

@@ -4,6 +4,7 @@ import { DistrictField } from "../../parts/district.js";
 import { html, useState } from "../../vendor/preact.js";
 import { t, titleOf, titled } from "../../words.js";
 import { mayRegister } from "../add/place.js";
+import { deviceSettings, settingTitle } from "../device/settings.js";
 
 /**
  * @typedef {{kind: string, district: string, crs: string, decimal: string, sheet: string, uses: Record<string, string>}} Options
@@ -66,7 +67,8 @@ export function Defaults({ options, onChange, isWorkbook }) {
 export function Columns({ options, onChange, preview: { columns = [], rows = [] } }) {
   const kindNames = new Set([options.kind, ...rows.map((row) => row.device?.kind ?? "")]);
   const properties = [...kindNames].flatMap((name) => kinds.value.get(name)?.attributes ?? []).filter((attribute) => attribute.property);
-  const fields = titled("import-field", ["id", "kind", "district", "title", "latitude", "longitude", "place", "geometry", "expected_interval", "expected_delay", "silent_hours"]).map(({ id, title }) => [id, title]);
+  const fields = titled("import-field", ["id", "kind", "district", "title", "latitude", "longitude", "place", "geometry"]).map(({ id, title }) => [id, title]);
+  fields.push(...deviceSettings().map((setting) => [setting.name, settingTitle(setting)]));
   /** @type {Record<string, string>} */
   const titles = { ...Object.fromEntries(fields), "label:street": t("add-street"), ...Object.fromEntries(properties.map((one) => [one.name, titleOf(one)])), [LABEL]: t("label"), [SKIP]: t("import-left-out") };
   const recognised = (/** @type {import("./preview.js").ListColumn} */ { heading, field, property, label }) => {

@@ -2,6 +2,8 @@
 
 use std::str::FromStr;
 
+use kvarter_model::{DEVICE_SETTINGS, SettingFormat};
+
 use super::{DEV_EUI, EASTINGS, NORTHINGS};
 use crate::devices::heading::{Heading, Role, plain};
 
@@ -18,14 +20,13 @@ pub(in crate::devices) enum Field {
     /// Both coordinates in one cell, or a geometry.
     Place,
     Geometry,
-    ExpectedInterval,
-    ExpectedDelay,
-    SilentHours,
+    /// The setting with this index in [`DEVICE_SETTINGS`].
+    Setting(usize),
 }
 
 impl Field {
     /// The known headings of each field by preference, normalised by [`plain`]. The first is the field's name.
-    pub(super) const NAMES: [(Self, &[&str]); 11] = [
+    const NAMES: [(Self, &[&str]); 8] = [
         (Self::Id, &["id", "device", "deviceid", DEV_EUI, "maalepunkt", "maalepunktsid", "meteringpointid"]),
         (Self::Kind, &["kind"]),
         (Self::District, &["district"]),
@@ -37,28 +38,35 @@ impl Field {
             &["place", "location", "geopoint2d", "geopoint", "coordinates", "position", "wgs84", "koordinater"],
         ),
         (Self::Geometry, &["geometry", "wkt", "wkbgeometry", "geom", "thegeom", "geometri", "geoshape", "geojson"]),
-        // A column `interval` may as well be about emptying or maintenance.
-        (Self::ExpectedInterval, &["expectedinterval", "reportinginterval", "forventetinterval", "sendeinterval"]),
-        (Self::ExpectedDelay, &["expecteddelay", "forventetforsinkelse"]),
-        (Self::SilentHours, &["silenthours", "tavsetimer"]),
     ];
 
+    /// All fields with their known headings.
+    pub(super) fn all() -> impl Iterator<Item = (Self, &'static [&'static str])> {
+        let settings = DEVICE_SETTINGS.iter().enumerate();
+        Self::NAMES.into_iter().chain(settings.map(|(index, setting)| (Self::Setting(index), setting.headings)))
+    }
+
+    /// The names of the settings, for messages.
+    pub(in crate::devices) fn setting_names() -> String {
+        DEVICE_SETTINGS.iter().map(|setting| setting.name).collect::<Vec<_>>().join(", ")
+    }
+
     pub(in crate::devices) fn name(self) -> &'static str {
-        match self {
-            Self::ExpectedInterval => "expected_interval",
-            Self::ExpectedDelay => "expected_delay",
-            Self::SilentHours => "silent_hours",
-            _ => self.names()[0],
-        }
+        if let Self::Setting(index) = self { DEVICE_SETTINGS[index].name } else { self.names()[0] }
+    }
+
+    /// Whether the field is a length of time, so that its heading may have a unit.
+    pub(in crate::devices) fn is_time(self) -> bool {
+        matches!(self, Self::Setting(index) if matches!(DEVICE_SETTINGS[index].format, SettingFormat::Seconds { .. }))
     }
 
     pub(super) fn names(self) -> &'static [&'static str] {
-        Self::NAMES.iter().find(|(field, _)| *field == self).map_or(&[], |(_, names)| names)
+        Self::all().find(|(field, _)| *field == self).map_or(&[], |(_, names)| names)
     }
 
-    pub(super) fn named(name: &str) -> Option<Self> {
+    pub(in crate::devices) fn named(name: &str) -> Option<Self> {
         let name = plain(name);
-        let field = Self::NAMES.iter().find(|(_, names)| names.contains(&name.as_str())).map(|(field, _)| *field);
+        let field = Self::all().find(|(_, names)| names.contains(&name.as_str())).map(|(field, _)| field);
         let easting = EASTINGS.contains(&name.as_str()).then_some(Self::Longitude);
         let northing = NORTHINGS.contains(&name.as_str()).then_some(Self::Latitude);
         field.or(easting).or(northing)
@@ -92,7 +100,7 @@ impl FromStr for Mapping {
         let (target, column) = text.split_once('=').ok_or("write FIELD=COLUMN or PROPERTY=COLUMN, e.g. id=PoleNo")?;
         let heading = Heading::new(target);
         if heading.role.is_none()
-            && let Some(field @ (Field::ExpectedInterval | Field::ExpectedDelay)) = Field::named(&heading.name)
+            && let Some(field) = Field::named(&heading.name).filter(|field| field.is_time())
         {
             return Ok(Self { target: Target::Field(field), column: column.to_owned(), time_unit: heading.unit });
         }
