@@ -11,7 +11,7 @@ impl Rights {
         &UNRESTRICTED
     }
 
-    /// Requests and streams without rights are unrestricted, as all were before cluster version 9.
+    /// Requests and streams without rights are unrestricted.
     pub fn or_unrestricted(rights: Option<&Self>) -> &Self {
         rights.unwrap_or(&UNRESTRICTED)
     }

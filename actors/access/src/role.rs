@@ -17,10 +17,8 @@ pub struct Role {
 
 impl Role {
     pub const ADMIN: &str = "admin";
-    /// It only reads. `kvarter publish` sends data about people only for a client that has it. Nodes know it from
-    /// cluster version 12.
+    /// It only reads. `kvarter publish` sends data about people only for a client that has it.
     pub const DISCLOSER: &str = "discloser";
-    /// Nodes know it from cluster version 12.
     pub const FILES: &str = "files";
     /// Its renewals of leases are not audited.
     pub const PART: &str = "part";

@@ -26,7 +26,7 @@ pub(crate) struct WeeklyProfile {
     /// Number of values so far, up to [`MEMORY`].
     #[prost(bytes = "vec", tag = "4")]
     counts: Vec<u8>,
-    /// IANA name of the time zone of these hours; empty: UTC, as before cluster version 8.
+    /// IANA name of the time zone of these hours; empty: UTC.
     #[prost(string, tag = "5")]
     time_zone: String,
 }

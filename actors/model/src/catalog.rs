@@ -84,11 +84,6 @@ impl Catalog {
         &self.town.calendar
     }
 
-    /// [`Kind::without_holds`] for all.
-    pub fn without_holds(&self) -> Self {
-        Self { read: Arc::clone(&self.read), ..self.kinds().map(|kind| kind.without_holds()).collect() }
-    }
-
     /// The same catalog for a cluster of this version, and for this version of its documents.
     pub fn at(self, cluster_version: u32, documents_version: u64) -> Self {
         Self { documents_version, cluster_version: Some(cluster_version), silence: Arc::default(), ..self }

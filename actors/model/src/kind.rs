@@ -9,7 +9,6 @@ use kvarter_control::{Input, Plausibility};
 use kvarter_conventions::one_of_kind;
 use serde::Deserialize;
 
-use crate::version::{RECORDS_VERSION, ROTAS_VERSION, SCHEDULES_VERSION, TRANSLATIONS_VERSION, TRIALS_VERSION};
 use crate::{AttributeNumber, message};
 use kvarter_control::{TEXT_BYTES_MAX, Value, ValueRef};
 
@@ -406,40 +405,6 @@ impl Kind {
     pub fn sets_attribute(&self, kind: &str, attribute: &str) -> bool {
         let mut inputs = self.inputs.iter();
         !self.is_retired && inputs.any(|it| it.kind == kind && it.attribute == attribute && it.follows_within_s > 0)
-    }
-
-    /// The first cluster version in which all programs can read the kind.
-    pub fn since(&self) -> u32 {
-        if self.has_regional_text() {
-            return TRANSLATIONS_VERSION;
-        }
-        if self.is_schedule() {
-            return SCHEDULES_VERSION;
-        }
-        if self.is_rota() {
-            return ROTAS_VERSION;
-        }
-        if self.is_trial() {
-            return TRIALS_VERSION;
-        }
-        if let Some(version) = self.alarms_since() {
-            return version;
-        }
-        let is_new = |attribute: &Attribute| {
-            matches!(attribute.value_type, ValueType::List | ValueType::Geometry) || attribute.bytes_max > 0
-        };
-        // Nothing is written to `problem` while there are older programs.
-        let mut attributes = self.attributes.iter().filter(|attribute| Some(*attribute) != self.problem_attribute());
-        if self.class == Class::Record || attributes.any(is_new) { RECORDS_VERSION } else { 1 }
-    }
-
-    /// The kind without priority arrays, for clusters with older programs, whose state would differ.
-    pub fn without_holds(&self) -> Self {
-        let mut kind = self.clone();
-        kind.safe_after_s = 0;
-        kind.attributes.iter_mut().for_each(|attribute| attribute.tolerance = 0.0);
-        kind.commands.iter_mut().for_each(|command| command.sets.clear());
-        kind
     }
 
     /// The attribute with this number.

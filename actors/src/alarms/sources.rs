@@ -1,6 +1,6 @@
 //! Identifies an alarm by the id of its device, and keeps the names in its record up to date.
 //!
-//! An alarm about a gateway, a node or a service has no id, and neither has any alarm before cluster version 12. Such an
+//! An alarm about a gateway, a node or a service has no id, and neither has one that a release before 0.3.0 stored. Such an
 //! alarm is identified by the name of its source.
 
 use std::collections::{BTreeMap, HashMap};

@@ -14,7 +14,7 @@ pub(super) const KIND: &str = Schedule::NAME;
 /// Approximate maximum size of the records in one answer, in bytes.
 const ANSWER_BYTES_MAX: usize = 1 << 20;
 
-/// Whether the catalog has the built-in schedule kind. It does not while the cluster is being upgraded, or if the town
+/// Whether the catalog has the built-in schedule kind. It does not if the town
 /// has its own kind of that name.
 pub(super) fn has_schedules(catalog: &Catalog) -> bool {
     catalog.kind(KIND).is_some_and(|kind| kind.is_schedule())

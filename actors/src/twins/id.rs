@@ -50,7 +50,7 @@ impl fmt::Debug for StreamId {
 pub struct ConnectionNumber(pub u64);
 
 impl ConnectionNumber {
-    /// Used for clients that do not number their connections, and before cluster version 3. The order of two such
+    /// Used for clients that do not number their connections. The order of two such
     /// connections is unknown.
     pub const UNCOUNTED: ConnectionNumber = ConnectionNumber(0);
 }

@@ -98,7 +98,7 @@ impl Bearers {
 }
 
 impl DeviceLife {
-    /// Returns the life of a registered device. It has no id before cluster version 12.
+    /// Returns the life of a registered device.
     pub fn of_twin(twin: &message::Twin) -> Self {
         let present = FormerName {
             name: twin.name.clone(),
@@ -155,7 +155,7 @@ impl DeviceLife {
 }
 
 impl TwinRef<'_> {
-    /// The device's permanent id. Services and records have none, and neither has a device before cluster version 12.
+    /// The device's permanent id. Services and records have none.
     pub fn id(self) -> Option<DeviceId> {
         self.twin.identity.id
     }
@@ -228,7 +228,7 @@ impl NameRecord {
 }
 
 impl ShardState {
-    /// Whether the shard's devices have ids, which they get at cluster version 12.
+    /// Whether the shard's devices have ids. They get them with the first entry of a leader of release 0.3.0 or later.
     pub fn has_ids(&self) -> bool {
         self.header().is_some_and(|header| header.has_ids)
     }

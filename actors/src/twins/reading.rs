@@ -13,8 +13,7 @@ pub const PART_BYTES_MAX: usize = 4_200 * 1024;
 /// Approximate size of a reading in an entry, bytes, without its text.
 pub const READING_BYTES: usize = 22;
 
-/// Added to the number of an attribute in `SubmitReadings` to mark the reading as uncertain. Older leaders then reject
-/// the reading, whereas they would ignore a new column and store it as good.
+/// Added to the number of an attribute in `SubmitReadings` to mark the reading as uncertain.
 pub const UNCERTAIN_OFFSET: u32 = 1_000_000_000;
 
 /// A device's clock counts as wrong if it is more than this far ahead of the shard's time.

@@ -148,7 +148,7 @@ fn facts() -> message::Facts {
     message::Facts { traceparents: vec![TRACEPARENT.into()], ..entry(facts) }
 }
 
-/// Records and deleted names, since cluster version 6.
+/// Records and deleted names.
 fn facts_of_records() -> message::Facts {
     let until_us = TIME_US + 60_000_000;
     let facts = [
@@ -223,7 +223,7 @@ fn the_pages_after_every_fact_have_the_bytes_that_they_always_had() {
     check_pages(&facts(), "pages.hex");
 }
 
-/// Opened and closed streams since cluster version 3. Earlier facts have no connections, and stay valid.
+/// Opened and closed streams. Earlier facts have no connections, and stay valid.
 #[test]
 fn counted_connections_and_the_pages_after_them_have_the_bytes_that_they_always_had() {
     let closed = message::StreamClosed { stream: StreamId(8).to_message(), node: 3, connection: 300 };
@@ -233,7 +233,7 @@ fn counted_connections_and_the_pages_after_them_have_the_bytes_that_they_always_
     assert_eq!((connection(7), connection(8)), (Some((true, 2)), Some((false, 300))));
 }
 
-/// Priority arrays and services with twins, since cluster version 5.
+/// Priority arrays and services with twins.
 #[test]
 fn held_devices_and_their_services_have_the_bytes_that_they_always_had() {
     let service = || "old-town/lighting".to_owned();
@@ -276,7 +276,6 @@ fn records_have_the_bytes_that_they_always_had() {
     assert_eq!(known.collect::<Vec<_>>(), [Some("old-town/order-1".into()), Some("old-town/order-2".into()), None]);
 }
 
-/// Since cluster version 9.
 #[test]
 fn freeing_pages_has_the_bytes_that_it_always_had_and_keeps_retired_twins() {
     let freed = message::Fact { fact: Some(Fact::PagesFreed(message::PagesFreed {})), ..Default::default() };
@@ -286,7 +285,7 @@ fn freeing_pages_has_the_bytes_that_it_always_had_and_keeps_retired_twins() {
     check_pages(&facts, "records-pages.hex");
 }
 
-/// A device that is attached to two streams, which is possible since cluster version 8.
+/// A device that is attached to two streams.
 #[test]
 fn several_sessions_have_the_bytes_that_they_always_had() {
     let retired = message::DeviceRetired { device: 1, keeps_streams: true, ..Default::default() };
@@ -305,7 +304,6 @@ fn several_sessions_have_the_bytes_that_they_always_had() {
     assert_eq!(attached, [1, 1]);
 }
 
-/// Since cluster version 11.
 #[test]
 fn moves_have_the_bytes_that_they_always_had() {
     let from = || "old-town/lamp-1".to_owned();
@@ -332,7 +330,7 @@ fn moves_have_the_bytes_that_they_always_had() {
     assert_eq!(state.device_named(&to()).unwrap().former_names()[0].name, from());
 }
 
-/// A command with a hold time, since cluster version 8.
+/// A command with a hold time.
 #[test]
 fn commands_with_hold_times_have_the_bytes_that_they_always_had() {
     let (id, action, hold_ms) = ("c-1".to_owned(), "set_level".to_owned(), 7_200_000);
@@ -343,7 +341,7 @@ fn commands_with_hold_times_have_the_bytes_that_they_always_had() {
     assert_eq!(command.hold_ms, 7_200_000);
 }
 
-/// Steps of services with their time, since cluster version 8.
+/// Steps of services with their time.
 #[test]
 fn timed_steps_of_services_have_the_bytes_that_they_always_had() {
     let service = || "old-town/lighting".to_owned();
@@ -354,7 +352,7 @@ fn timed_steps_of_services_have_the_bytes_that_they_always_had() {
     check_entry(&entry(facts), "steps");
 }
 
-/// Bounds and limits of desired values, and the client whose command set one, since cluster version 8.
+/// Bounds and limits of desired values, and the client whose command set one.
 #[test]
 fn bounds_and_limits_have_the_bytes_that_they_always_had() {
     let attribute_of =
@@ -376,7 +374,6 @@ fn bounds_and_limits_have_the_bytes_that_they_always_had() {
     assert_eq!(holders, [("old-town/grid", None), ("command c-1", Some("client:anna")), ("old-town/grid", None)]);
 }
 
-/// Since cluster version 9.
 #[test]
 fn values_replaced_by_an_order_have_the_bytes_that_they_always_had() {
     let value = |number| Value::Number(number).to_message();
@@ -392,7 +389,6 @@ fn values_replaced_by_an_order_have_the_bytes_that_they_always_had() {
     check_entry(&entry(facts), "orders");
 }
 
-/// Since cluster version 10.
 #[test]
 fn undone_imports_have_the_bytes_that_they_always_had() {
     let extended = message::ImportExtended {
@@ -413,7 +409,6 @@ fn undone_imports_have_the_bytes_that_they_always_had() {
     assert!(check_entry(&facts, "imports").undone_imports()["old-town"].contains("3f9a01c2"));
 }
 
-/// Since cluster version 11.
 #[test]
 fn imported_lists_have_the_bytes_that_they_always_had() {
     let text = |text: &str| Some(kvarter_actors::ValueRef::Text(text).to_message());
@@ -439,7 +434,6 @@ fn imported_lists_have_the_bytes_that_they_always_had() {
     check_entry(&message::Facts { format: 1, time_us: TIME_US, facts, ..Default::default() }, "lists");
 }
 
-/// Since cluster version 10.
 #[test]
 fn pending_releases_have_the_bytes_that_they_always_had() {
     let release =
@@ -454,7 +448,7 @@ fn pending_releases_have_the_bytes_that_they_always_had() {
     check_entry(&entry(facts), "releases");
 }
 
-/// A value that repeats and then jumps, since cluster version 9.
+/// A value that repeats and then jumps.
 #[test]
 fn uncertain_readings_have_the_bytes_that_they_always_had() {
     let mut readings = message::Readings { base_us: TIME_US, ..Default::default() };
@@ -473,7 +467,6 @@ fn uncertain_readings_have_the_bytes_that_they_always_had() {
     assert_eq!(reported.map(|reported| reported.quality).collect::<Vec<_>>(), [1, 2]);
 }
 
-/// They exist since cluster version 9; older programs ignore them.
 #[test]
 fn rules_for_uncertain_readings_and_inputs_have_the_bytes_that_they_always_had() {
     let mut device = kind();
@@ -499,7 +492,6 @@ fn rules_for_uncertain_readings_and_inputs_have_the_bytes_that_they_always_had()
     check_kind(&service, "inputs-kind.hex");
 }
 
-/// Limits and headlines exist since cluster version 8; older programs ignore them.
 #[test]
 fn a_limited_kind_has_the_bytes_that_it_always_had() {
     let mut kind = kind();
@@ -527,7 +519,6 @@ fn a_kind_whose_command_holds_has_the_bytes_that_it_always_had() {
     check_kind(&kind, "holding-kind.hex");
 }
 
-/// Kinds can be retired since cluster version 4.
 #[test]
 fn a_retired_kind_has_the_bytes_that_it_always_had() {
     check_kind(&Kind { is_retired: true, ..kind() }, "retired-kind.hex");
@@ -547,7 +538,7 @@ fn check_entry(facts: &message::Facts, name: &str) -> ShardState {
     check_pages(facts, &format!("{name}-pages.hex"))
 }
 
-/// Ids and renames, since cluster version 12.
+/// Ids and renames.
 #[test]
 fn the_facts_of_ids_and_renames_have_the_bytes_that_they_always_had() {
     let forwarding = message::Departure { from: "a/b".into(), to: "a/c".into(), device: 1, ..Default::default() };
@@ -585,14 +576,12 @@ fn the_readings_of_an_earlier_bearer_have_the_bytes_that_they_always_had() {
     check_facts(&entry([Fact::EarlierReadingsImported(imported)]), "earlier-readings-facts.hex");
 }
 
-/// Since cluster version 12.
 #[test]
 fn the_fact_of_an_erased_label_has_the_bytes_that_it_always_had() {
     let erased = message::LabelErased { name: "a/b".into(), id: 1, key: "owner".into() };
     check_facts(&entry([Fact::LabelErased(erased)]), "labels-facts.hex");
 }
 
-/// Since cluster version 12.
 #[test]
 fn bindings_have_the_bytes_that_they_always_had() {
     let owner = |name: &str| message::ConnectorBinding {

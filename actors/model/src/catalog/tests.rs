@@ -29,7 +29,6 @@ fn the_built_in_kinds_are_valid_and_survive_their_documents() {
     let documents = catalog.kinds().map(|kind| (kind.document_key(), kind.to_document())).collect();
     let stored = Catalog::default().updated(&documents).unwrap();
     assert!(catalog.kinds().eq(stored.kinds()));
-    assert!(catalog.kinds().eq(stored.without_holds().updated(&documents).unwrap().kinds()));
     let luminaire = catalog.kind("luminaire").unwrap();
     assert_eq!(luminaire.attribute(AttributeNumber(2)).unwrap().name, "activePower");
     assert_eq!(luminaire.safe_state["dimmingLevel"], Value::Number(100.0));

@@ -13,7 +13,6 @@ use std::time::Duration;
 
 use crate::AttributeNumber;
 use crate::kind::{Attribute, Kind, ValueType};
-use crate::version::{CLEAR_DELAY_VERSION, GUARDS_VERSION};
 use kvarter_control::ValueRef;
 use kvarter_conventions::time::to_micros;
 
@@ -139,15 +138,6 @@ impl Kind {
     /// Stands for the reported number in the sentence of a rule.
     pub const RULE_COUNT: &str = "{count}";
 
-    /// The first cluster version in which all programs can read its rules; `None`: any.
-    pub(super) fn alarms_since(&self) -> Option<u32> {
-        let since = |rule: AlarmRule| match rule.trigger {
-            Trigger::Uncertain { .. } => Some(GUARDS_VERSION),
-            _ => rule.clear_after.map(|_| CLEAR_DELAY_VERSION),
-        };
-        self.alarms.iter().filter_map(|text| since(AlarmRule::parse(text, self).ok()?)).max()
-    }
-
     /// The English description of the alarms of an `=` rule: the text `rule_NAME`, unless that has placeholders.
     pub fn rule_sentence(&self, rule: &str) -> Option<&str> {
         let english = self.texts.get(&format!("rule_{rule}"))?.get("en")?;
@@ -260,14 +250,10 @@ mod tests {
     }
 
     #[test]
-    fn a_delay_of_clearing_needs_a_cluster_whose_programs_all_read_it() {
+    fn a_rule_may_delay_its_clearing() {
         let text = "blocked high: status = blocked clear_after 5m for 10s";
         let rule = parse("pump", text).unwrap();
         assert_eq!((rule.lasting.as_secs(), rule.clear_after), (10, Some(Duration::from_secs(300))));
-        let mut pump = Kind::clone(Catalog::built_in().kind("pump").unwrap());
-        assert!(pump.since() < 9);
-        pump.alarms = vec![text.to_owned()];
-        assert_eq!(pump.since(), 9);
     }
 
     #[test]

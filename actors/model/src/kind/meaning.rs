@@ -43,21 +43,7 @@ pub(super) fn is_translated(texts: &Title, bytes_max: usize) -> bool {
         && texts.iter().all(|(code, text)| is_language(code) && (1..=bytes_max).contains(&text.len()))
 }
 
-impl Kind {
-    /// Whether a text is in a language such as `pt-BR`, which older programs refuse.
-    pub(super) fn has_regional_text(&self) -> bool {
-        let arguments = self.commands.iter().flat_map(|command| &command.arguments);
-        let attributes = self.attributes.iter().chain(arguments);
-        let mut titles = vec![&self.title, &self.baseline];
-        for attribute in attributes.flat_map(|attribute| attribute.columns.iter().chain([attribute])) {
-            titles.extend(attribute.value_titles.values().chain([&attribute.title, &attribute.description_in]));
-        }
-        titles.extend(self.commands.iter().map(|command| &command.title));
-        titles.extend(self.inputs.iter().map(|input| &input.without_in));
-        titles.extend([&self.alarm_titles, &self.reasons, &self.texts].into_iter().flat_map(BTreeMap::values));
-        titles.into_iter().flat_map(Title::keys).any(|tag| tag.contains('-'))
-    }
-}
+impl Kind {}
 
 impl Attribute {
     pub fn is_reference(&self) -> bool {
@@ -246,14 +232,14 @@ mod tests {
     use crate::Catalog;
 
     #[test]
-    fn a_regional_language_needs_its_exact_tag_and_cluster_version_10() {
-        let since = |tag: &str| {
+    fn a_regional_language_needs_its_exact_tag() {
+        let is_valid = |tag: &str| {
             let attribute = format!("{{number: 1, name: a, type: text, title: {{{tag}: Nome}}}}");
             let kind = Kind::from_yaml(&format!("{{name: k, description: d, source: s, attributes: [{attribute}]}}"));
-            kind.ok().map(|kind| kind.since())
+            kind.is_ok()
         };
-        assert_eq!(["pt", "pt-BR", "es-419", "zh-Hant"].map(since), [1, 10, 10, 10].map(Some));
-        assert_eq!(["pt-br", "pt_BR", "pt-", "pt-BR-PT", "en-x-stored"].map(since), [None; 5]);
+        assert_eq!(["pt", "pt-BR", "es-419", "zh-Hant"].map(is_valid), [true; 4]);
+        assert_eq!(["pt-br", "pt_BR", "pt-", "pt-BR-PT", "en-x-stored"].map(is_valid), [false; 5]);
     }
 
     #[test]

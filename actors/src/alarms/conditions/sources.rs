@@ -49,7 +49,7 @@ pub(super) fn of_connector(connector: &str) -> String {
     format!("{CONNECTOR_PREFIX}{connector}")
 }
 
-/// Names the source of a stream. The name outlasts a restart, unless the cluster is older than version 12.
+/// Names the source of a stream. The name outlasts a restart, unless the stream has none stored.
 fn of_stream(id: StreamId, stream: &Stream) -> String {
     if stream.is_connector {
         of_connector(&stream.gateway)

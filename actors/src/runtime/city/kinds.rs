@@ -213,7 +213,6 @@ impl Inner {
         if kind.inputs.iter().any(|input| input.setting) {
             self.require_version(SAFE_DEFAULTS_VERSION)?;
         }
-        self.require_version(kind.since())?;
         kind.check_inputs(&known).map_err(invalid)?;
         let mut difference = None;
         let extended = change(&self.cluster, &kind.name, |old| {

@@ -8,7 +8,7 @@ use crate::{ShardState, TwinRef};
 /// The name under which a device got its id, if it has left that name since.
 ///
 /// Built-in services use this name for the device in their stored state. The id would not do, since their states and
-/// records from before cluster version 12 have the name that the device had then.
+/// records from before release 0.3.0 have the name that the device had then.
 pub fn stable_name(former_names: &[FormerName]) -> Option<&str> {
     former_names.iter().find(|former| former.had_id).map(|former| former.name.as_str())
 }

@@ -31,7 +31,7 @@ pub enum CommandState {
     Succeeded = 3,
     Failed = 4,
     Expired = 5,
-    /// The command was cancelled. This state exists since cluster version 2.
+    /// The command was cancelled.
     Cancelled = 6,
 }
 

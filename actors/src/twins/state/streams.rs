@@ -28,7 +28,7 @@ pub struct Stream {
     pub(crate) rights: Option<Arc<Rights>>,
     /// Whether the gateway can hand devices back to their local control, as it stated at its last connection.
     pub(crate) hand_back: message::HandBack,
-    /// The name that the gateway goes by: see `OpenStream.gateway`. Empty before cluster version 12.
+    /// The name that the gateway goes by: see `OpenStream.gateway`. Releases before 0.3.0 stored none.
     pub(crate) gateway: Arc<str>,
     /// Whether the gateway is a connector that follows changes of its bindings.
     pub(crate) is_connector: bool,

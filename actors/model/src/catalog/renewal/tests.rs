@@ -1,5 +1,7 @@
 //! Effects of several program versions on the kinds of one cluster.
 
+use kvarter_control::{Plausibility, Value};
+
 use super::*;
 use crate::Attribute;
 
@@ -73,38 +75,17 @@ fn a_released_service_gets_its_reworded_description() {
 }
 
 #[test]
-fn older_programs_are_waited_for() {
-    let mut documents = BTreeMap::new();
-    put(&mut documents, &Kind { safe_after_s: 60, ..Kind::clone(pump(|_| {}).kind("pump").unwrap()) });
-    let waiting = Catalog::built_in().renewal(&documents, TRANSLATIONS_VERSION - 1);
-    assert!(!waiting.is_complete);
-    let keys: Vec<_> = waiting.documents.iter().map(|(key, _)| key.as_str()).collect();
-    assert!(keys.contains(&"kinds/luminaire") && !keys.contains(&"kinds/pump") && !keys.contains(&KEY), "{keys:?}");
-}
-
-#[test]
-fn a_kind_of_a_later_version_does_not_delay_the_merge() {
-    let held = Catalog::built_in().renewal(&BTreeMap::new(), TRANSLATIONS_VERSION);
-    assert!(!held.is_complete);
-    let mut documents: BTreeMap<_, _> = held.documents.into_iter().map(|(key, it)| (key, it.unwrap())).collect();
-    assert!(documents.contains_key(KEY) && !documents.contains_key("kinds/rota"));
-    assert_eq!(Catalog::built_in().renewal(&documents, TRANSLATIONS_VERSION).documents, []);
-    assert_eq!(start(&Catalog::built_in(), &mut documents), [""; 0]);
-    assert!(documents.contains_key("kinds/rota"));
-}
-
-#[test]
 fn an_attribute_of_a_later_version_is_added_once_the_cluster_has_that_version() {
-    let held = Catalog::built_in().renewal(&BTreeMap::new(), DEVICE_IDS_VERSION - 1);
+    let held = Catalog::built_in().renewal(&BTreeMap::new(), SAFE_DEFAULTS_VERSION - 1);
     assert!(!held.is_complete);
     let mut documents: BTreeMap<_, _> = held.documents.into_iter().map(|(key, it)| (key, it.unwrap())).collect();
-    let has_attributes = |documents: &BTreeMap<String, Bytes>| {
-        let kind = Kind::from_document("kinds/alarm", &documents["kinds/alarm"]).unwrap();
-        ["deviceId", "firstSource"].map(|name| kind.attribute_named(name).is_some())
+    let has_attribute = |documents: &BTreeMap<String, Bytes>| {
+        let kind = Kind::from_document("kinds/data_set", &documents["kinds/data_set"]).unwrap();
+        kind.attribute_named("withTitles").is_some()
     };
-    assert_eq!(has_attributes(&documents), [false; 2]);
+    assert!(!has_attribute(&documents));
     assert_eq!(start(&Catalog::built_in(), &mut documents), [""; 0]);
-    assert_eq!(has_attributes(&documents), [true; 2]);
+    assert!(has_attribute(&documents));
 }
 
 #[test]
@@ -118,7 +99,6 @@ fn built_in_danish_titles_are_removed_after_the_upgrade_and_those_of_operators_s
     let mut documents = BTreeMap::new();
     start(&with_danish("Pumpe"), &mut documents);
     put(&mut documents, with_danish("Vores pumpe").kind("pump").unwrap());
-    assert_eq!(pump(|_| {}).renewal(&documents, TRANSLATIONS_VERSION - 1).documents, []);
     assert_eq!(start(&pump(|_| {}), &mut documents), [""; 0]);
     assert_eq!(stored(&documents).title["da"], "Vores pumpe");
     assert_eq!(stored(&documents).attributes[0].title.get("da"), None);

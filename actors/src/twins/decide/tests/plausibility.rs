@@ -181,7 +181,6 @@ fn an_uncertain_value_neither_raises_nor_clears_an_alarm_of_a_limit() {
     assert!(is_over(&shard, &full));
 
     let mut shard = shard_with(&TANK.replace("level > 80'", "level > 80', 'frozen low: level uncertain'"));
-    assert_eq!(shard.catalog.kind("tank").unwrap().since(), 9);
     report(&mut shard, &[(0, 50.0), (3, 50.0)]);
     assert_eq!(rules(&shard), ["frozen"]);
     report(&mut shard, &[(4, 51.0)]);

@@ -58,7 +58,6 @@ pub(crate) enum GatewayName {
     #[default]
     Unknown,
     Connector(String),
-    /// For a connector of release 0.2.0, this is its own twin.
     FirstDevice(String),
 }
 
