@@ -326,7 +326,6 @@ impl<T> WritePath<T> {
                 decider.turn_back(time);
             }
         } else {
-            decider.assign_ids();
             decider.guard_declarations();
             if std::mem::take(&mut self.is_sweep_due) {
                 batch.searches = self.has_found;

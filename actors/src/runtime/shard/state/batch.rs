@@ -188,7 +188,6 @@ impl<T> Batch<T> {
     /// pure, so work that did not panic gets the same result as before.
     fn decide_again<'c>(&mut self, ctx: &DecisionContext<'c>) -> Decider<'c> {
         let mut decider = ctx.decider();
-        decider.assign_ids();
         decider.guard_declarations();
         if self.sweeps {
             self.swept = ctx.sweep(&mut decider, self.searches);
