@@ -65,11 +65,15 @@ fn an_undo_restores_each_field_that_nobody_has_changed_since_and_names_the_other
     let successor = content(&shard, 3);
     shard.restart();
 
-    let undone = undo_part(&mut shard, "wrong");
+    // The node has to look for a device whose twin is gone, since it may have moved.
+    let followed = undo_part(&mut shard, "wrong").to_follow;
+    assert_eq!(followed.as_ref().unwrap().moved[0].name, "a/lamp-3");
+    let request = message::UndoImport { id: "wrong".into(), followed, ..Default::default() };
+    let Reply::ImportsListed(undone) = shard.ask(Request::UndoImport(request)) else { panic!("not undone") };
     assert_eq!([content(&shard, 0), content(&shard, 1)], before);
     assert_eq!(content(&shard, 2), (before[0].0.clone(), vec![ValueRef::Number(40.0).to_message()]));
     assert_eq!(content(&shard, 3), successor);
-    assert_eq!(reasons(&undone), [("a/lamp-2", KeptReason::Changed), ("a/lamp-3", KeptReason::Gone)]);
+    assert_eq!(reasons(&undone), [("a/lamp-2", KeptReason::Changed)]);
     assert_eq!(undone.kept[0].fields, ["property:minimumLevel"]);
 
     shard.ask(register([described(0, 3)]));
