@@ -82,9 +82,10 @@ pub(crate) struct LoadSection {
     pub(crate) devices_of: Option<PathBuf>,
     #[serde(deserialize_with = "one_or_more")]
     pub(crate) kinds: Vec<PathBuf>,
-    /// These four are as for `kvarter twin import`.
+    /// These five are as for `kvarter twin import`.
     pub(crate) kind: Option<String>,
     pub(crate) district: Option<String>,
+    pub(crate) encoding: Option<String>,
     pub(crate) sheet: Option<String>,
     #[serde(deserialize_with = "one_or_more")]
     pub(crate) map: Vec<String>,
@@ -123,6 +124,7 @@ impl Default for LoadSection {
             kinds: Vec::new(),
             kind: None,
             district: None,
+            encoding: None,
             sheet: None,
             map: Vec::new(),
             growth: None,

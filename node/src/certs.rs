@@ -221,8 +221,7 @@ impl Directory {
     fn grants(&self, holders: &BTreeMap<String, Holder>) -> anyhow::Result<Option<toml::Value>> {
         let mut files = holders.keys().map(|role| self.dir.join(role).join("node.toml"));
         let Some(file) = files.find(|file| file.exists()) else { return Ok(None) };
-        let read =
-            || anyhow::Ok(std::fs::read_to_string(&file)?.trim_start_matches('\u{feff}').parse::<toml::Table>()?);
+        let read = || anyhow::Ok(kvarter_kit::text_file::read(&file)?.parse::<toml::Table>()?);
         let settings = read().with_context(|| file.display().to_string())?;
         Ok(settings.get("access").and_then(|access| access.get("grants")).cloned())
     }

@@ -24,18 +24,18 @@ actors/conventions    | conventions | tokio prost tonic          |
 actors/routing        | routing     | tokio prost tonic          | conventions
 node/shared/voting    | voting      | tokio prost tonic          |
 node/shared/plots     | plots       | tokio prost tonic          |
-node/shared/geo       | geo         | tokio prost tonic          |
+node/shared/geo       | geo         | tokio prost tonic          | conventions
 node/server/history   | history     | tokio prost tonic openraft | conventions
-node/shared/languages | languages   | tokio prost tonic          |
+node/shared/languages | languages   | tokio prost tonic          | conventions
 node/shared/outbound  | outbound    | prost tonic                | conventions resolver
 node/shared/login     | login       | prost tonic                | outbound
-node/server/page      | page        | ractor RAFT                | api features languages login
+node/server/page      | page        | ractor RAFT                | api conventions features languages login
 node/shared/records   | records     | ractor RAFT                | api control conventions features languages model schedule
 node/shared/local     | local       | ractor RAFT tonic          | api features kit
 node/server/telemetry | telemetry   | ractor RAFT                | features outbound
 node/shared/kit       | kit         | ractor RAFT                | api conventions features outbound resolver trace
 node/edge/bacnet      | bacnet      | ractor RAFT tonic          | kit peers
-node/edge/opcua       | opcua       | ractor RAFT tonic          | kit peers
+node/edge/opcua       | opcua       | ractor RAFT tonic          | conventions kit peers
 node/edge/connectors  | connectors  | ractor RAFT                | api bacnet conventions features import kit opcua outbound records resolver routing trace
 node/shared/import    | import      | ractor RAFT                | api conventions geo kit model records
 node/cli/documents    | documents   | ractor RAFT                | api control conventions import kit languages model plots records

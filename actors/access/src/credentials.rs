@@ -2,6 +2,7 @@
 
 use std::collections::BTreeSet;
 
+use data_encoding::HEXLOWER;
 use kvarter_conventions::time::DAY_US;
 
 use crate::{ChangeError, Credential, Identity, Policy, Proof, Refusal};
@@ -18,7 +19,7 @@ const ENDED_KEPT_US: i64 = 30 * DAY_US;
 
 /// The id of the credential with this digest.
 pub fn credential_id(digest: &[u8]) -> String {
-    digest.iter().take(ID_BYTES).map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(&digest[..digest.len().min(ID_BYTES)])
 }
 
 impl Policy {

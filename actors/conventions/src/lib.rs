@@ -1,7 +1,7 @@
 //! Conventions that nodes and clients share: the form of names and ids ([`DeviceName`], [`DeviceId`]), distances
 //! between places ([`Point`]), the sun ([`Sun`], [`SolarDay`]), holidays ([`Country`], [`Calendar`]), names of units
-//! ([`unit_symbol`]), pauses between retries ([`Backoff`]), the use that a [`counter`] shows, units of [`time`], and
-//! limits for connections.
+//! ([`unit_symbol`]), pauses between retries ([`Backoff`]), the use that a [`counter`] shows, units of [`time`], the
+//! decoding of [`text`], and limits for connections.
 //!
 //! Pure functions of their arguments: the caller provides time and randomness.
 
@@ -22,12 +22,12 @@ pub mod health;
 mod holder;
 mod holidays;
 mod name;
-mod pem;
 mod people;
 mod place;
 pub mod portal_store;
 mod reference;
 mod sun;
+pub mod text;
 pub mod time;
 mod unit;
 pub mod upgrade;
@@ -53,10 +53,10 @@ pub use name::{
     CommandId, CommandName, DeviceName, DistrictName, FORMER_NAMES_MAX, HOPS_MAX, MalformedName, district_of,
     district_of_short, last_part, short,
 };
-pub use pem::plain_pem;
 pub use people::{NOT_PERSONAL_LABEL, is_about_people};
 pub use place::Point;
 pub use sun::Sun;
+pub use text::plain_pem;
 pub use unit::{DKK_PER_EUR, unit_code, unit_symbol, unit_symbols};
 
 /// Maximum number of gateway streams that a client puts on one connection.

@@ -10,7 +10,7 @@ mod traceparent;
 pub use opentelemetry::KeyValue;
 pub use opentelemetry::trace::SpanKind;
 pub use span::Span;
-pub use traceparent::{current_context, current_traceparent, is_sampled, parse_traceparent};
+pub use traceparent::{current_context, current_traceparent, format_traceparent, is_sampled, parse_traceparent};
 
 /// The attributes that hold the status of a gRPC call. OpenTelemetry's stable conventions have renamed the first to the
 /// second, and existing dashboards know only the first.

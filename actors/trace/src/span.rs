@@ -57,7 +57,10 @@ impl Span {
 
     /// Empty if the span is not sampled.
     pub fn traceparent(&self) -> String {
-        self.0.as_ref().map(|context| traceparent::format(context.span().span_context())).unwrap_or_default()
+        self.0
+            .as_ref()
+            .map(|context| traceparent::format_traceparent(context.span().span_context()))
+            .unwrap_or_default()
     }
 
     /// Makes this span the parent in a message, if it is sampled.

@@ -31,10 +31,11 @@ pub fn current_context() -> Option<SpanContext> {
 
 /// The same as a `traceparent`.
 pub fn current_traceparent() -> String {
-    current_context().as_ref().map(format).unwrap_or_default()
+    current_context().as_ref().map(format_traceparent).unwrap_or_default()
 }
 
-pub(crate) fn format(context: &SpanContext) -> String {
+/// Always in version 00.
+pub fn format_traceparent(context: &SpanContext) -> String {
     format!("00-{}-{}-{:02x}", context.trace_id(), context.span_id(), context.trace_flags())
 }
 
@@ -48,7 +49,7 @@ mod tests {
     fn a_context_is_written_as_it_was_read() {
         for (flags, sampled) in [("00", false), ("01", true), ("02", false), ("03", true)] {
             let traceparent = format!("00-{IDS}-{flags}");
-            assert_eq!(format(&parse_traceparent(&traceparent).unwrap()), traceparent);
+            assert_eq!(format_traceparent(&parse_traceparent(&traceparent).unwrap()), traceparent);
             assert_eq!(is_sampled(&traceparent), sampled);
         }
     }

@@ -174,6 +174,7 @@ async fn read_model(script: &Script, target: Option<&Client>) -> anyhow::Result<
             file: path(list),
             kind: load.kind,
             district: load.district,
+            encoding: load.encoding.as_deref().map(str::parse).transpose()?.unwrap_or_default(),
             sheet: load.sheet,
             map: load.map,
             notation: OptionNotation::Script,

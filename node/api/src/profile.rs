@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use std::{fs, io};
 
 use kvarter_conventions::plain_pem;
+use kvarter_conventions::text::decode_file;
 use serde::{Deserialize, Serialize};
 
 use crate::{Client, ClientConfig, ConnectError, TlsIdentity};
@@ -74,7 +75,7 @@ impl Profile {
 
     /// Reads the file, but not yet those that it names.
     pub fn load(file: &Path) -> Result<Self, ProfileError> {
-        let text = fs::read_to_string(file).map_err(|source| match source.kind() {
+        let text = fs::read(file).and_then(decode_file).map_err(|source| match source.kind() {
             io::ErrorKind::NotFound => ProfileError::Missing { file: file.to_owned() },
             _ => ProfileError::Unreadable { file: file.to_owned(), source },
         })?;

@@ -15,6 +15,7 @@ use anyhow::Context;
 use kvarter_access::{CERTIFICATES, Role};
 use kvarter_api::v1::{self, DesiredValue, PatchDesiredRequest, Priority, RoleBinding, Twin};
 use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::text::decode_file;
 use kvarter_conventions::{HolderKind, short};
 use kvarter_import::value;
 use kvarter_kit::output::Output;
@@ -99,7 +100,7 @@ impl Call for ConfigCommand {
                 Ok(output.print(&json, text(&settings, &own))?)
             }
             Self::Apply { file, dry_run } => {
-                let text = std::fs::read_to_string(&file).with_context(|| file.display().to_string())?;
+                let text = std::fs::read(&file).and_then(decode_file).with_context(|| file.display().to_string())?;
                 let known = client.kinds().await?;
                 let File { settings, written, kinds } =
                     parse(&text, &known).with_context(|| file.display().to_string())?;

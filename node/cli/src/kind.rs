@@ -11,6 +11,7 @@ use std::time::Duration;
 use anyhow::Context;
 use kvarter_api::Client;
 use kvarter_api::v1::{Attribute, Input, Kind, Plausibility};
+use kvarter_conventions::text::decode_file;
 use kvarter_conventions::unit_symbol;
 use kvarter_import::value::{self, parse_kind_name};
 use kvarter_kit::counted;
@@ -112,8 +113,9 @@ impl Call for KindCommand {
                 output.print(&json::kind(&kind), if yaml { yaml::text(&kind) } else { text(&kind) })?;
             }
             KindCommand::Put { file, dry_run } => {
-                let text =
-                    std::fs::read_to_string(&file).with_context(|| format!("{} cannot be read", file.display()))?;
+                let text = std::fs::read(&file)
+                    .and_then(decode_file)
+                    .with_context(|| format!("{} cannot be read", file.display()))?;
                 let kind = kvarter_model::Kind::from_yaml(&text).with_context(|| file.display().to_string())?;
                 let attributes = attribute_count(&kind);
                 let mut kind = to_public(&kind);

@@ -3,6 +3,7 @@
 use std::path::PathBuf;
 
 use kvarter_api::{Client, DistrictName};
+use kvarter_conventions::text::Encoding;
 use kvarter_import::timetable::{Selection, import};
 use kvarter_kit::output::Output;
 
@@ -35,6 +36,9 @@ pub(super) struct ImportArguments {
     district: DistrictName,
     #[command(flatten)]
     selection: Selection,
+    /// Encoding of the feed's files, such as windows-1252. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Print what the import would do, and change nothing
     #[arg(long)]
     dry_run: bool,
@@ -48,7 +52,8 @@ impl Call for TimetableCommand {
 }
 
 impl Call for ImportArguments {
-    async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+    async fn run(mut self, client: &Client, output: Output) -> anyhow::Result<()> {
+        self.selection.encoding = self.encoding;
         let (json, text) = import(client, &self.feed, &self.selection, &self.district, self.dry_run).await?;
         Ok(output.print(&json, text)?)
     }

@@ -2,6 +2,8 @@
 //!
 //! It changes nothing, and does not disturb parts that run.
 
+mod text_files;
+
 use std::collections::BTreeSet;
 use std::time::Duration;
 
@@ -63,13 +65,18 @@ pub fn check(source: &PlanSource, is_offline: bool) -> LocalBoxFuture<'_, CheckO
         if let Some(cause) = findings.iter().find_map(|found| found.unreachable.as_ref()) {
             faults.add(CLUSTER, &Fault::new("endpoints", cause));
         }
+        for ((table, _), found) in parts.iter().zip(&findings) {
+            found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
+            faults.add_of_part(&table.path, &found.of_probe);
+            faults.add_of_part(&table.path, &found.inspection.faults);
+        }
+        for table in outline.parts.iter().filter(|table| selection.has(table)) {
+            text_files::check(table, &mut faults);
+        }
         let mut valid_parts = Vec::new();
         let mut notes = Vec::new();
         for ((table, part), found) in parts.into_iter().zip(findings) {
             let name = &table.name;
-            found.of_access.iter().for_each(|fault| faults.add(&table.path, fault));
-            faults.add_of_part(&table.path, &found.of_probe);
-            faults.add_of_part(&table.path, &found.inspection.faults);
             notes.extend(found.inspection.untested.iter().map(|it| format!("warning: {name} has not tested {it}")));
             if found.unreachable.is_none() && faults.iter().all(|fault| fault.part != *name) {
                 valid_parts
@@ -186,6 +193,22 @@ mod tests {
         let valid_parts: Vec<String> = valid_parts.iter().map(|part| format!("{} {}", part.name, part.runs)).collect();
         assert_eq!(valid_parts, ["bins on one server at a time"]);
         assert_eq!(notes, ["lamps is not checked here: check it on kv1"]);
+    }
+
+    #[tokio::test]
+    async fn each_text_file_in_another_encoding_is_named_but_not_the_backup_key() {
+        let town = Town::new();
+        let [key, password, header] = ["key", "password", "header"].map(|name| {
+            let file = town.dir.path().join(name);
+            std::fs::write(&file, b"one\nbl\xe5").unwrap();
+            file.display().to_string()
+        });
+        town.write(&format!(
+            "[connect.bins]\nkey_file = '{key}'\nheader_file = ['X-Key={header}']\nmail_server.password_file = '{password}'"
+        ));
+        let faults = check(&town.source, true).await.faults.to_string();
+        let is_named = |file: &str| faults.contains(&format!("{file} cannot be read: line 2: the text is not UTF-8"));
+        assert!(is_named(&password) && is_named(&header) && !is_named(&key), "{faults}");
     }
 
     #[tokio::test]

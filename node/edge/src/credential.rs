@@ -10,6 +10,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
+use data_encoding::HEXLOWER;
 use kvarter_kit::guard::hashed;
 use kvarter_kit::text_file;
 use kvarter_model::part::SUBJECT_PREFIX;
@@ -92,7 +93,7 @@ impl TokenDigest {
 
     /// The id of its credential, as `kvarter client list` shows it.
     pub fn id(&self) -> String {
-        self.0.iter().take(ID_BYTES).map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(&self.0[..self.0.len().min(ID_BYTES)])
     }
 }
 

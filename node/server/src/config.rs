@@ -17,6 +17,7 @@ use std::time::Duration;
 use kvarter_access::Binding;
 use kvarter_actors::{CityConfig, TimeZone};
 use kvarter_cluster::{ClusterConfig, InitialNode, NodeId, TlsIdentity, VERSION_MAX, Who};
+use kvarter_conventions::text::decode_file;
 use kvarter_conventions::time::HOUR;
 use kvarter_page::OidcConfig;
 use serde::{Deserialize, Serialize};
@@ -376,7 +377,9 @@ impl Config {
 }
 
 fn read(file: &Path) -> Result<String, ConfigError> {
-    std::fs::read_to_string(file).map_err(|reason| ConfigError::NotReadable { file: file.to_owned(), reason })
+    std::fs::read(file)
+        .and_then(decode_file)
+        .map_err(|reason| ConfigError::NotReadable { file: file.to_owned(), reason })
 }
 
 #[cfg(test)]

@@ -13,6 +13,7 @@ use kvarter_api::{Client, DeviceName, DistrictName};
 use kvarter_connectors::RecordedBuses;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::Bus;
+use kvarter_conventions::text::Encoding;
 use kvarter_import::readings::{Positions, RecordedFiles, Series};
 use kvarter_import::timetable::{self, Selection};
 use kvarter_kit::progress::note;
@@ -29,11 +30,14 @@ pub(super) struct TimetableOptions {
     timetable: Option<PathBuf>,
     #[command(flatten)]
     selection: Selection,
+    /// Encoding of the timetable's files, such as windows-1252. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8", requires = "timetable")]
+    timetable_encoding: Encoding,
 }
 
 pub(super) struct Transit<'a> {
     feed: &'a Path,
-    selection: &'a Selection,
+    selection: Selection,
     /// The timetable's.
     pub(super) zone: TimeZone,
     positions: Positions,
@@ -58,9 +62,21 @@ impl TimetableOptions {
                 _ => return Ok(None),
             }
         };
-        let zone = timetable::time_zone(feed, &self.selection)?;
+        let mut selection = self.selection.clone();
+        selection.encoding = self.timetable_encoding;
+        let zone = timetable::time_zone(feed, &selection).map_err(with_own_option)?;
         let positions = files.take_positions(&time::now().to_zoned_datetime(zone.clone()))?;
-        Ok(Some(Transit { feed, selection: &self.selection, zone, positions }))
+        Ok(Some(Transit { feed, selection, zone, positions }))
+    }
+}
+
+/// The import's remedy names `--encoding`, which in a replay is that of the readings.
+fn with_own_option(error: anyhow::Error) -> anyhow::Error {
+    let text = format!("{error:#}");
+    if text.contains("--encoding") {
+        anyhow::anyhow!(text.replace("--encoding", "--timetable-encoding"))
+    } else {
+        error
     }
 }
 
@@ -71,8 +87,9 @@ impl Transit<'_> {
         // Of a very long calendar, an import keeps only the days from its own time on.
         let first_s = self.positions.all.first().and_then(|position| position.timestamp);
         let begin = first_s.map_or_else(|| Ok(time::now()), Timestamp::from_second)?;
-        let report =
-            Box::pin(timetable::import_for_replay(client, self.feed, self.selection, &district, begin)).await?;
+        let report = Box::pin(timetable::import_for_replay(client, self.feed, &self.selection, &district, begin))
+            .await
+            .map_err(with_own_option)?;
         let RecordedBuses { readings, refusals } =
             Box::pin(RecordedBuses::read(client, &district, &self.positions.all)).await?;
 

@@ -8,6 +8,7 @@ use futures::stream::{StreamExt as _, TryStreamExt as _};
 use kvarter_api::v1::TwinFilter;
 use kvarter_api::{Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_control::first_of;
+use kvarter_conventions::text::Encoding;
 use kvarter_geo::Crs;
 use kvarter_import::assets::{Assets, SOURCE_LABEL};
 use kvarter_import::epanet::{self, Gauges};
@@ -79,6 +80,9 @@ struct ModelArguments {
     /// Coordinate system of the model, e.g. EPSG:25832; without it, twins get no place
     #[arg(long)]
     crs: Option<Crs>,
+    /// Encoding of the file, such as windows-1252. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Retire the twins of earlier imports that the model no longer has
     #[arg(long)]
     prune: bool,
@@ -94,7 +98,7 @@ impl ModelArguments {
         format: &'static str,
         describe: impl FnOnce(&Inp<'_>, &mut Assets) -> anyhow::Result<()>,
     ) -> anyhow::Result<Assets> {
-        let text = read_text(&self.file)?;
+        let text = read_text(&self.file, self.encoding)?;
         let mut assets = Assets::new(format, self.district.clone(), self.crs.clone());
         let described = Inp::new(&text).and_then(|inp| describe(&inp, &mut assets));
         described.with_context(|| format!("nothing was imported from {}", self.file.display()))?;

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use jiff::tz::TimeZone;
 use kvarter_api::Client;
 use kvarter_api::v1::{Kind, Point, PreviewScheduleRequest, Schedule, ScheduleFindingCode, SchedulePreview, Value};
+use kvarter_conventions::text::Encoding;
 use kvarter_import::value::{self, parse_kind_name};
 use kvarter_kit::arguments::{label, labels};
 use kvarter_kit::output::Output;
@@ -58,6 +59,9 @@ pub(crate) struct Put {
     /// A value while it is off. Without it, the device is released then
     #[arg(long = "else", value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment)]
     otherwise: Vec<(String, String)>,
+    /// Encoding of a CSV file in @FILE, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Check it and list its switchings, and store nothing
     #[arg(long)]
     dry_run: bool,
@@ -135,8 +139,8 @@ impl Put {
             hours: self.hours.clone(),
             at: self.at,
             when: self.when.clone(),
-            set: values("--set", &self.set, kind, zone)?,
-            otherwise: values("--else", &self.otherwise, kind, zone)?,
+            set: values("--set", &self.set, kind, zone, self.encoding)?,
+            otherwise: values("--else", &self.otherwise, kind, zone, self.encoding)?,
         })
     }
 }
@@ -146,10 +150,11 @@ fn values(
     typed: &[(String, String)],
     kind: &Kind,
     zone: &TimeZone,
+    encoding: Encoding,
 ) -> anyhow::Result<BTreeMap<String, Value>> {
     let mut values = BTreeMap::new();
     for (name, text) in typed {
-        let is_first = values.insert(name.clone(), read_value(kind, name, text, zone)?).is_none();
+        let is_first = values.insert(name.clone(), read_value(kind, name, text, zone, encoding)?).is_none();
         anyhow::ensure!(is_first, "{option} {name} is given twice: make a schedule for each value");
     }
     Ok(values)

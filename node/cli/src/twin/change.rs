@@ -8,6 +8,7 @@ use anyhow::{Context as _, ensure};
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{Attribute, Bound, DesiredValue, Device, Kind, PatchDesiredRequest, Point, Priority, Value};
 use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::text::Encoding;
 use kvarter_conventions::{HolderKind, NOT_PERSONAL_LABEL, TAG_LABEL, unit_symbol};
 use kvarter_import::sheet::Sheet;
 use kvarter_import::value;
@@ -56,6 +57,9 @@ pub(crate) struct Change {
     /// Attributes to set
     #[arg(value_name = "ATTRIBUTE=VALUE", value_parser = value::parse_assignment, required_unless_present_any = other_changes())]
     set: Vec<(String, String)>,
+    /// Encoding of a CSV file in @FILE, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Place of the twin, e.g. 56.15,10.21
     #[arg(long, value_name = "LAT,LON", value_parser = value::parse_place, allow_hyphen_values = true)]
     at: Option<Point>,
@@ -121,7 +125,7 @@ impl Change {
             ensure!(matches!(self.hold_time, HoldTime::Forever), "{phrase} {has} no end: leave out --for");
         }
         let description = Description { title, place: self.at, settings, labels: self.labels.into_iter().collect() };
-        let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone));
+        let set = self.set.iter().map(|(name, typed)| desired(&kind, name, typed, &zone, self.encoding));
         let set = set.collect::<anyhow::Result<Vec<_>>>()?;
         let is_property =
             |value: &DesiredValue| kind.attributes.iter().any(|it| it.name == value.attribute && it.property);
@@ -183,34 +187,40 @@ fn is_title(kind: &Kind, name: &str) -> bool {
     name == TITLE && kind.attributes.iter().all(|attribute| attribute.name != TITLE)
 }
 
-fn desired(kind: &Kind, name: &str, typed: &str, zone: &TimeZone) -> anyhow::Result<DesiredValue> {
+fn desired(kind: &Kind, name: &str, typed: &str, zone: &TimeZone, encoding: Encoding) -> anyhow::Result<DesiredValue> {
     // `speed<=50` was split at the equals sign.
     let (attribute, bound) = match (name.strip_suffix('<'), name.strip_suffix('>')) {
         (Some(name), _) => (name, Bound::AtMost),
         (_, Some(name)) => (name, Bound::AtLeast),
         _ => (name, Bound::Unspecified),
     };
-    let value = Some(read_value(kind, attribute, typed, zone)?);
+    let value = Some(read_value(kind, attribute, typed, zone, encoding)?);
     Ok(DesiredValue { attribute: attribute.to_owned(), value, bound: bound.into(), ..DesiredValue::default() })
 }
 
 /// As [`value::parse_as`]; for a list with columns, `@FILE` reads its rows from a file.
-pub(crate) fn read_value(kind: &Kind, name: &str, typed: &str, zone: &TimeZone) -> anyhow::Result<Value> {
+pub(crate) fn read_value(
+    kind: &Kind,
+    name: &str,
+    typed: &str,
+    zone: &TimeZone,
+    encoding: Encoding,
+) -> anyhow::Result<Value> {
     let list = kind.attributes.iter().find(|attribute| attribute.name == name && !attribute.columns.is_empty());
     match list.zip(typed.strip_prefix('@')) {
-        Some((list, file)) => read_rows(list, Path::new(file), zone).with_context(|| format!("`{name}`")),
+        Some((list, file)) => read_rows(list, Path::new(file), zone, encoding).with_context(|| format!("`{name}`")),
         None => value::parse_as(&kind.attributes, name, typed, zone),
     }
 }
 
-fn read_rows(list: &Attribute, file: &Path, zone: &TimeZone) -> anyhow::Result<Value> {
+fn read_rows(list: &Attribute, file: &Path, zone: &TimeZone, encoding: Encoding) -> anyhow::Result<Value> {
     let is_named = |column: &Attribute, heading: &str| {
         let heading = heading.strip_suffix(&format!(" ({})", unit_symbol(&column.unit))).unwrap_or(heading);
         column.title.values().chain([&column.name]).any(|name| name.to_lowercase() == heading.to_lowercase())
     };
     let named = |cells: &[&str]| list.columns.iter().filter(|it| cells.iter().any(|cell| is_named(it, cell))).count();
     let names = list.columns.iter().map(|column| column.name.as_str()).collect::<Vec<_>>().join(", ");
-    let sheet = Sheet::open(file, named).with_context(|| format!("its columns are {names}"))?;
+    let sheet = Sheet::open(file, encoding, named).with_context(|| format!("its columns are {names}"))?;
     let index = |column: &Attribute| {
         let index = sheet.header().iter().position(|heading| is_named(column, heading));
         let headings: Vec<_> = [&column.name].into_iter().chain(column.title.values()).map(String::as_str).collect();

@@ -3,6 +3,7 @@
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Device, Point, RegistrationOutcome};
 use kvarter_api::{Client, DeviceName};
+use kvarter_conventions::text::Encoding;
 use kvarter_conventions::{DRILL_LABEL, drill_district_warning};
 use kvarter_import::value::{self, parse_kind_name};
 use kvarter_kit::output::Output;
@@ -44,6 +45,9 @@ pub(crate) struct Registration {
     /// the device's sensor or name, and a tag from its label `tag`
     #[arg(long, value_name = "ID", value_parser = parse_address, requires = "connector")]
     address: Option<String>,
+    /// Encoding of a CSV file in @FILE, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Properties to set, e.g. capacity=500
     #[arg(value_name = "PROPERTY=VALUE", value_parser = value::parse_assignment)]
     properties: Vec<(String, String)>,
@@ -69,7 +73,7 @@ impl Registration {
             let kind = client.kind(&device.kind).await?;
             let zone = time::zone_for(&kind.attributes, client).await?;
             for (name, typed) in self.properties {
-                let value = change::read_value(&kind, &name, &typed, &zone)?;
+                let value = change::read_value(&kind, &name, &typed, &zone, self.encoding)?;
                 assignments += &format!(", {}", show::assignment(&kind, &name, &value, &zone));
                 device.properties.insert(name, value);
             }

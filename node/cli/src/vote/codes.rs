@@ -8,6 +8,7 @@ use anyhow::{Context as _, bail, ensure};
 use kvarter_api::v1::PatchDesiredRequest;
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::last_part;
+use kvarter_conventions::text::Encoding;
 use kvarter_import::sheet::{Dialect, Sheet, Writer, is_scientific};
 use kvarter_kit::output::Output;
 use kvarter_model::CITY;
@@ -41,6 +42,9 @@ pub(super) struct CodesArguments {
     /// The column with the id that the portal's --oidc-claim gives for the same person
     #[arg(long, value_name = "HEADING", default_value = "id", conflicts_with = "count")]
     column: String,
+    /// Encoding of a CSV file, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8", conflicts_with = "count")]
+    encoding: Encoding,
 }
 
 /// All rows are as long as the header.
@@ -55,7 +59,7 @@ struct Voters {
 impl Call for CodesArguments {
     async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
         let voters = match &self.voters {
-            Some(file) => Voters::read(file, &self.column)?,
+            Some(file) => Voters::read(file, self.encoding, &self.column)?,
             None => Voters::numbered(self.count.unwrap_or_default()),
         };
         let codes = enrol(client, &find_round(client, last_part(&self.round)).await?, &voters).await?;
@@ -87,9 +91,9 @@ impl Voters {
         }
     }
 
-    fn read(file: &Path, column: &str) -> anyhow::Result<Self> {
+    fn read(file: &Path, encoding: Encoding, column: &str) -> anyhow::Result<Self> {
         let is_id = |heading: &str| heading.to_lowercase() == column.to_lowercase();
-        let sheet = Sheet::open(file, |cells| cells.iter().filter(|cell| is_id(cell)).count())?;
+        let sheet = Sheet::open(file, encoding, |cells| cells.iter().filter(|cell| is_id(cell)).count())?;
         let header = sheet.header().to_vec();
         let Some(id_column) = header.iter().position(|heading| is_id(heading)) else {
             bail!("{sheet} has no column `{column}`, only {}: choose one with --column", sheet.quoted_header());

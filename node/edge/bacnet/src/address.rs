@@ -4,6 +4,8 @@ use std::fmt;
 use std::net::{Ipv4Addr, SocketAddrV4};
 use std::str::FromStr;
 
+use data_encoding::HEXLOWER;
+
 /// The standard UDP port.
 pub const PORT: u16 = 47_808;
 /// The longest MAC address of any BACnet network: an IPv6 address with its port.
@@ -101,8 +103,7 @@ impl fmt::Display for Address {
         if let [number] = mac[..] {
             return write!(f, "/{network}:{number}");
         }
-        write!(f, "/{network}:0x")?;
-        mac.iter().try_for_each(|byte| write!(f, "{byte:02x}"))
+        write!(f, "/{network}:0x{}", HEXLOWER.encode(mac))
     }
 }
 

@@ -12,6 +12,7 @@ mod delivery;
 mod expiry;
 mod folder;
 mod inbox;
+mod inspection;
 mod names;
 mod options;
 mod punctuality;
@@ -23,10 +24,10 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use kvarter_api::DistrictName;
+use kvarter_api::{Client, DeviceName, DistrictName};
 use kvarter_conventions::time::DAY;
 use kvarter_import::readings::Devices;
-use kvarter_kit::part::{Grant, Needs};
+use kvarter_kit::part::{Grant, Inspection, Needs};
 use kvarter_kit::{ConnectionArguments, parse_duration, time};
 
 use self::copy::LocalCopy;
@@ -174,6 +175,10 @@ impl Connector for Files {
 
     async fn probe(&self) -> anyhow::Result<()> {
         self.folder.probe().await.map_err(at_key(FOLDER_KEY))
+    }
+
+    async fn inspect(self, _cluster: Option<(Client, DeviceName)>) -> Inspection {
+        Box::pin(inspection::run(&self.folder, self.options.readings.encoding)).await
     }
 
     fn recorded(&self, _recording: &[u8]) -> anyhow::Result<Vec<Message>> {

@@ -11,6 +11,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use kvarter_conventions::text::decode_file;
 use kvarter_kit::guard::{RateLimit, Tokens};
 use kvarter_kit::part::Placement;
 use kvarter_kit::tls::KeyPair;
@@ -114,7 +115,7 @@ impl Connector for Http {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let recording = &text_file::decoded(recording);
+        let recording = &decode_file(recording.to_vec())?;
         if ngsi::has_entities(recording) {
             return self.entities.convert(recording.as_bytes()).map_err(anyhow::Error::msg);
         }

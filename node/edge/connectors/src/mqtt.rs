@@ -23,6 +23,7 @@ use std::time::Duration;
 use anyhow::Context as _;
 use kvarter_api::{Confirmation, DeviceName, HandBackOptions};
 use kvarter_conventions::Backoff;
+use kvarter_conventions::text::decode_file;
 use kvarter_kit::part::Placement;
 use kvarter_kit::{log, random};
 use tokio::time::{Instant, sleep};
@@ -113,7 +114,7 @@ impl Connector for Mqtt {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let recording = &kvarter_kit::text_file::decoded(recording);
+        let recording = &decode_file(recording.to_vec())?;
         let mut messages = self.mapping.recorded(recording)?;
         for message in &mut messages {
             if message.origin.contains('/') && !self.mapping.matches(&message.origin) {

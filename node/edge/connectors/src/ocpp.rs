@@ -43,6 +43,7 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 use kvarter_api::v1::Value;
 use kvarter_api::{ApiError, Confirmation, Delivery, DesiredSetting, DeviceCommand, Gateway, HandBackOptions};
+use kvarter_conventions::text::decode_file;
 use kvarter_kit::part::{Grant, Placement};
 use kvarter_kit::tls::KeyPair;
 use kvarter_kit::{http_server, log, text_file, tls};
@@ -209,7 +210,7 @@ impl Connector for Ocpp {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let recording = kvarter_kit::text_file::decoded(recording);
+        let recording = decode_file(recording.to_vec())?;
         let lines = recording.lines().map(str::trim).filter(|line| !line.is_empty());
         let mut outlets = BTreeMap::new();
         let convert = |line: &str| {

@@ -157,8 +157,7 @@ impl Connector for Poll {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let text = kvarter_kit::text_file::decoded(recording);
-        let page = Page::read(text.as_bytes(), &self.mapping, self.now()).map_err(anyhow::Error::msg)?;
+        let page = Page::read(recording, &self.mapping, self.now()).map_err(anyhow::Error::msg)?;
         Ok(in_order(page.rows, &self.mapping).into_iter().map(message).collect())
     }
 

@@ -23,6 +23,7 @@ use std::path::PathBuf;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
+use kvarter_conventions::text::decode_file;
 use kvarter_kit::{log, random};
 use kvarter_outbound::is_loopback;
 use serde::Serialize;
@@ -194,7 +195,7 @@ impl<P: Provider> Connector for Polling<P> {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let recording = &kvarter_kit::text_file::decoded(recording);
+        let recording = &decode_file(recording.to_vec())?;
         let (known, first_s) = self.provider.recorded(recording).map_err(anyhow::Error::msg)?;
         let origin = format!("the answer as of its first time, {}", timestamp(first_s));
         let fields = self.provider.fields(&known, first_s);

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 
 use base64::Engine as _;
 use base64::engine::general_purpose::STANDARD;
+use data_encoding::HEXUPPER;
 use kvarter_kit::printable;
 use opcua::crypto::X509;
 use ring::digest::{Algorithm, SHA1_FOR_LEGACY_USE_ONLY, SHA256, digest};
@@ -157,7 +158,7 @@ impl UaCertificate {
     }
 
     fn hash(&self, algorithm: &'static Algorithm) -> String {
-        digest(algorithm, &self.der).as_ref().iter().map(|byte| format!("{byte:02X}")).collect()
+        HEXUPPER.encode(digest(algorithm, &self.der).as_ref())
     }
 }
 

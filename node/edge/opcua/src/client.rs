@@ -11,6 +11,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::{Stream, StreamExt as _, stream};
+use kvarter_conventions::jittered;
+use kvarter_kit::random;
 use parking_lot::Mutex;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::JoinSet;
@@ -191,7 +193,7 @@ impl Caller {
                 pause = PAUSE_MIN;
             }
             let is_login = matches!(cause, UaError::LoginRefused(_));
-            let wait = if is_login { PAUSE_AFTER_LOGIN } else { jittered(pause) };
+            let wait = if is_login { PAUSE_AFTER_LOGIN } else { jittered(pause, random()) };
             closing.run_until_cancelled(self.fail_calls(&cause, wait)).await;
             pause = (pause * 2).min(PAUSE_MAX);
         }
@@ -304,11 +306,4 @@ impl<T> CallQueue<T> {
             std::future::pending::<()>().await;
         }
     }
-}
-
-/// A random duration between half of `pause` and all of it.
-fn jittered(pause: Duration) -> Duration {
-    let mut random = [0];
-    opcua::crypto::random::bytes(&mut random);
-    pause / 2 + pause / 2 * u32::from(random[0]) / u32::from(u8::MAX)
 }

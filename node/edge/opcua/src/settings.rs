@@ -4,6 +4,7 @@ use std::path::PathBuf;
 use std::str::FromStr;
 use std::time::Duration;
 
+use kvarter_conventions::text::decode_file;
 use url::Url;
 
 use crate::certificate::read_file;
@@ -90,9 +91,9 @@ impl UaSettings {
 impl UaLogin {
     /// A line break at the end of the file is not part of the password.
     pub(crate) fn read_password(&self) -> Result<Vec<u8>, FileError> {
-        let mut password = read_file(&self.password_file)?;
-        while password.pop_if(|last| matches!(last, b'\n' | b'\r')).is_some() {}
-        Ok(password)
+        let text = decode_file(read_file(&self.password_file)?);
+        let text = text.map_err(|cause| FileError::new(&self.password_file, &cause))?;
+        Ok(text.trim_end_matches(['\r', '\n']).into())
     }
 }
 

@@ -9,7 +9,7 @@ use bytes::Bytes;
 use futures::StreamExt as _;
 use http::header::CONTENT_TYPE;
 use hyper::body::Body as _;
-use kvarter_kit::text_file::decoded;
+use kvarter_conventions::text::decode;
 use tokio::time::timeout;
 use url::form_urlencoded;
 
@@ -159,7 +159,7 @@ async fn parts(pieces: Vec<Vec<u8>>, boundary: String, language: Language) -> Re
         if text_bytes > FORM_BYTES_MAX {
             return Err(too_large(language));
         }
-        fields.0.push((name, decoded(text)));
+        fields.0.push((name, decode(text).map_err(|_malformed| incomplete(language))?));
         fields.check_count(language)?;
         if is_file && !content.is_empty() {
             files.push(content);

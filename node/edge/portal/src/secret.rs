@@ -1,5 +1,6 @@
 //! Secrets for links, and digests that stand for them in records. Both have 128 bits, in hexadecimal.
 
+use data_encoding::HEXLOWER;
 use ring::digest::{Context, SHA256};
 use ring::rand::{SecureRandom as _, SystemRandom};
 
@@ -8,7 +9,7 @@ const BYTES: usize = 16;
 pub(crate) fn random() -> String {
     let mut bytes = [0; BYTES];
     SystemRandom::new().fill(&mut bytes).expect("the system has random numbers");
-    hexadecimal(&bytes)
+    HEXLOWER.encode(&bytes)
 }
 
 pub(crate) fn digest(parts: impl IntoIterator<Item: AsRef<[u8]>>) -> String {
@@ -17,7 +18,7 @@ pub(crate) fn digest(parts: impl IntoIterator<Item: AsRef<[u8]>>) -> String {
         context.update(&(part.as_ref().len() as u64).to_be_bytes());
         context.update(part.as_ref());
     }
-    hexadecimal(&context.finish().as_ref()[..BYTES])
+    HEXLOWER.encode(&context.finish().as_ref()[..BYTES])
 }
 
 pub(crate) fn is_well_formed(secret: &str) -> bool {
@@ -28,8 +29,4 @@ pub(crate) fn is_well_formed(secret: &str) -> bool {
 pub(crate) fn number(key: &str) -> String {
     let bits = u128::from_str_radix(&digest(["number", key]), 16).expect("a digest is hexadecimal");
     (1_000_000_000 + bits % 9_000_000_000).to_string()
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }

@@ -300,7 +300,7 @@ fn the_format_of_files_does_not_change_unnoticed() {
     ];
     let dir = TempDir::new().expect("a directory");
     let file = sealed(dir.path(), feed);
-    let hex: String = std::fs::read(&file.path).expect("read").iter().map(|byte| format!("{byte:02x}")).collect();
+    let hex = data_encoding::HEXLOWER.encode(&std::fs::read(&file.path).expect("read"));
     assert_eq!(hex, include_str!("../../tests/fixtures/history.hex").trim());
     assert!(file.path.ends_with("shard-00003-00000000000000000000-0000000000.history"), "{}", file.path.display());
     assert_eq!(contents(dir.path()), (vec![fact_at(7, 0), reading], vec![gap]));

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use kvarter_conventions::text::decode;
 use kvarter_kit::part::Fault;
-use kvarter_kit::text_file;
 use toml::de::{DeTable, DeValue};
 use toml::{Table, Value};
 
@@ -15,7 +15,11 @@ pub(super) fn read(file: &Path, faults: &mut Faults) -> Option<Table> {
     let bytes = std::fs::read(file).inspect_err(|error| {
         faults.add_at(None, "", &format!("it cannot be read (--config names another file): {error}"));
     });
-    let text = text_file::decoded(&bytes.ok()?);
+    let text = decode(&bytes.ok()?).inspect_err(|error| {
+        let cause = format!("the text is not {}: save it as UTF-8", error.encoding);
+        faults.add_at(error.line.try_into().ok(), "", &cause);
+    });
+    let text = text.ok()?;
     let (document, mut errors) = DeTable::parse_recoverable(&text);
     note_lines(&text, "", &DeValue::Table(document.into_inner()), faults);
     if errors.is_empty() {

@@ -48,7 +48,7 @@ pub(crate) struct PartTable {
     /// Such as `connect.bins`.
     pub(crate) path: String,
     /// With what it inherits, and without the keys below.
-    keys: Table,
+    pub(crate) keys: Table,
     /// Empty: all.
     pub(crate) servers: Vec<String>,
     pub(crate) is_shared: bool,

@@ -93,5 +93,5 @@ fn with_code(text: &str) -> String {
 }
 
 fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;").replace('<', "&lt;").replace('"', "&quot;")
+    maud::html!((text)).into_string()
 }

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use axum::response::Response;
 use http::StatusCode;
+use kvarter_conventions::text::decode_file;
 use serde::Deserialize;
 use serde_json::Value;
 
@@ -75,13 +76,12 @@ fn check_positions(coordinates: &Value, depth: u8) -> Result<(), String> {
 }
 
 fn read(file: &Path) -> Result<Vec<u8>, StreetsError> {
-    let content = std::fs::read(file)?;
-    let json = content.strip_prefix("\u{feff}".as_bytes()).unwrap_or(&content);
-    let FeatureCollection { features } = serde_json::from_slice(json)?;
+    let content = std::fs::read(file).and_then(decode_file)?;
+    let FeatureCollection { features } = serde_json::from_str(&content)?;
     if !features.iter().filter_map(|feature| feature.geometry.as_ref()).any(|geometry| geometry.is_drawn) {
         return Err(StreetsError::NothingToDraw);
     }
-    Ok(content)
+    Ok(content.into_bytes())
 }
 
 /// The content of `file`, or what is wrong with it, which is also logged.
@@ -126,9 +126,9 @@ mod tests {
             let problem = read(&file).unwrap_err().to_string();
             assert!(problem.contains(cause), "{problem}");
         }
-        for content in [format!("\u{feff}{street}"), street] {
+        for content in [format!("\u{feff}{street}"), street.clone()] {
             std::fs::write(&file, &content).unwrap();
-            assert_eq!(read(&file).unwrap(), content.as_bytes());
+            assert_eq!(read(&file).unwrap(), street.as_bytes());
         }
     }
 }

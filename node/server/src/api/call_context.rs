@@ -49,7 +49,7 @@ fn criticality(metadata: &HeaderMap) -> Option<Criticality> {
 fn traceparent(metadata: &HeaderMap) -> String {
     let context = metadata.get("traceparent").and_then(|value| kvarter_trace::parse_traceparent(value.to_str().ok()?));
     // Rewrite the header as version 00: it may be stored, and later versions can have any length.
-    context.map(|ids| format!("00-{}-{}-{:02x}", ids.trace_id(), ids.span_id(), ids.trace_flags())).unwrap_or_default()
+    context.as_ref().map(kvarter_trace::format_traceparent).unwrap_or_default()
 }
 
 /// Parses the `grpc-timeout` header, which has up to eight digits and a unit.

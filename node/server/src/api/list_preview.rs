@@ -11,6 +11,7 @@ use std::process::{Output, Stdio};
 
 use kvarter_api::v1::list_row;
 use kvarter_api::v1::{BatchGetTwinsRequest, ListRow, PreviewListRequest, PreviewListResponse};
+use kvarter_conventions::text::Encoding;
 use kvarter_records::list_preview::{ListJob, ListProgress};
 use kvarter_records::translation::shown;
 use prost::Message;
@@ -53,6 +54,9 @@ impl ListPreviews {
         }
         if !request.district.is_empty() {
             name::parse_district(&request.district, "district")?;
+        }
+        if !request.encoding.is_empty() {
+            request.encoding.parse::<Encoding>().map_err(|error| status::invalid("encoding", error.to_string()))?;
         }
         let job = ListJob {
             request: Some(request),

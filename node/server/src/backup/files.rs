@@ -5,11 +5,12 @@
 //! vault is not encrypted.
 
 use std::collections::BTreeMap;
-use std::fmt::{Display, Write as _};
+use std::fmt::Display;
 use std::ops::Range;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, ensure};
+use data_encoding::HEXLOWER;
 use futures::{Stream, StreamExt as _, TryStreamExt as _, stream};
 use parking_lot::Mutex;
 use ring::digest::{SHA256, SHA256_OUTPUT_LEN, digest};
@@ -114,10 +115,7 @@ impl Progress {
 
 /// Returns the first 128 bits of the SHA-256 digest of `bytes`, in hexadecimal.
 pub(super) fn short_digest(bytes: impl AsRef<[u8]>) -> String {
-    digest(&SHA256, bytes.as_ref()).as_ref()[..16].iter().fold(String::new(), |mut text, byte| {
-        write!(text, "{byte:02x}").expect("a text grows");
-        text
-    })
+    HEXLOWER.encode(&digest(&SHA256, bytes.as_ref()).as_ref()[..16])
 }
 
 /// Whether `text` has the form of a [`short_digest`].

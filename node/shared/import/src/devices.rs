@@ -33,6 +33,7 @@ use std::path::PathBuf;
 
 use kvarter_api::v1::KindClass;
 use kvarter_api::{Client, DeviceName, DistrictName};
+use kvarter_conventions::text::Encoding;
 use kvarter_conventions::{drill_district_warning, last_part};
 use kvarter_geo::Crs;
 use kvarter_kit::time;
@@ -68,6 +69,9 @@ pub struct ListOptions {
     /// else degrees (WGS 84)
     #[arg(long, value_name = "EPSG:CODE")]
     crs: Option<Crs>,
+    /// Encoding of a CSV file, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Sheet of the workbook; by default the first with a column of ids
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,

@@ -5,6 +5,9 @@ use std::fmt::Display;
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
+use kvarter_conventions::text::Encoding;
+
+use crate::remark::Remark;
 
 pub(super) const FOOT_M: f64 = 0.3048;
 pub(super) const GALLON_M3: f64 = 3.785_411_784e-3;
@@ -23,10 +26,9 @@ pub(crate) struct Row<'t> {
     pub(crate) cells: Vec<&'t str>,
 }
 
-/// The text of a file in UTF-8, in UTF-16 with a byte order mark, or else in Windows-1252.
-pub fn read_text(path: &Path) -> anyhow::Result<String> {
+pub fn read_text(path: &Path, encoding: Encoding) -> anyhow::Result<String> {
     let bytes = std::fs::read(path).with_context(|| format!("cannot read {}", path.display()))?;
-    let text = kvarter_kit::text_file::decoded(&bytes);
+    let text = encoding.decode(&bytes).map_err(|error| Remark::of_text(error, path.display()))?;
     Ok(if text.contains('\n') { text } else { text.replace('\r', "\n") })
 }
 

@@ -51,6 +51,7 @@ use std::path::Path;
 
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, DistrictName};
+use kvarter_conventions::text::Encoding;
 use kvarter_kit::time;
 use serde_json::Value as Json;
 
@@ -116,6 +117,9 @@ pub struct ReadingsOptions {
     /// Decimal mark, for numbers such as 1.100 in a file that does not show it
     #[arg(long, value_enum, value_name = "MARK")]
     pub decimal: Option<DecimalMark>,
+    /// Encoding of a CSV file, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    pub encoding: Encoding,
     /// Sheet of a workbook [default: the first with readings]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
@@ -155,7 +159,7 @@ impl ReadingsOptions {
 
     fn open(&self, file: &Path) -> anyhow::Result<Sheet> {
         let map = self.mappings();
-        Sheet::read(&Content::open(file)?, self.sheet.as_deref(), |cells| headings::score(cells, &map))
+        Sheet::read(&Content::open(file, self.encoding)?, self.sheet.as_deref(), |cells| headings::score(cells, &map))
     }
 
     /// From `--map`: the name of a field or an attribute, and its column.

@@ -9,6 +9,7 @@ use std::fmt::Display;
 
 use kvarter_api::v1::ListRemark;
 use kvarter_api::v1::list_remark::Code;
+use kvarter_conventions::text::MalformedText;
 
 /// It is serialised as its sentence.
 #[derive(Clone, Debug, PartialEq, thiserror::Error, serde::Serialize)]
@@ -36,8 +37,9 @@ macro_rules! remarks {
 remarks! {
     Empty: empty(; text) = "{text}";
     Damaged: damaged(; text) = "{text}";
-    Encoding: encoding(line; file) =
-        "{file}, line {line}: the text is not UTF-8, unlike the start: save the file again";
+    Encoding: encoding(line; file, encoding) =
+        "{file}, line {line}: the text is not {encoding}: save it as UTF-8, or name its encoding; for a CSV file from Excel or \
+         another program of Windows, add --encoding windows-1252";
     OpenQuote: open_quote(line; file) =
         "{file}, line {line}: a quote is never closed: add the missing \", or remove it";
     ManyRows: many_rows(count) = "the file has more than {count} rows: split it, or use `kvarter twin import`";
@@ -99,6 +101,10 @@ remarks! {
 }
 
 impl Remark {
+    pub(crate) fn of_text(error: MalformedText, file: impl Display) -> Self {
+        encoding(error.line, file, error.encoding)
+    }
+
     /// The whole text of `error`, with the code of the remark in it.
     pub(crate) fn of_error(error: &anyhow::Error) -> Self {
         let coded = error.downcast_ref::<Self>().map(|remark| remark.coded.clone()).unwrap_or_default();

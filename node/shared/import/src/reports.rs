@@ -8,6 +8,7 @@ use csv::StringRecord;
 use jiff::ZonedDateTime;
 use jiff::civil::{DateTime, datetime};
 use kvarter_conventions::name_part;
+use kvarter_conventions::text::Encoding;
 use kvarter_conventions::time::DAY_MINUTES;
 use xxhash_rust::xxh3::xxh3_64_with_seed;
 
@@ -60,6 +61,9 @@ pub struct FileOptions {
     /// Form of the times, such as '%m/%d/%Y %H:%M'
     #[arg(long, value_name = "FORMAT")]
     time_format: Option<String>,
+    /// Encoding of a CSV file, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Sheet of a workbook [default: the first with reports]
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
@@ -71,7 +75,7 @@ pub struct FileOptions {
 impl FileOptions {
     /// The citizens' reports in the order of their opening, and remarks about the file.
     pub fn read(&self, now: ZonedDateTime) -> anyhow::Result<(Vec<PastReport>, Vec<String>)> {
-        let content = Content::open(&self.file)?;
+        let content = Content::open(&self.file, self.encoding)?;
         let sheet = Sheet::read(&content, self.sheet.as_deref(), |header| self.columns_in(header).len())?;
         let mut reader = RowReader {
             columns: self.checked_columns(&sheet)?,

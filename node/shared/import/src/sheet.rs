@@ -1,4 +1,4 @@
-//! Tables in the files that people and spreadsheets save: CSV in any separator and encoding, and workbooks.
+//! Tables in the files that people and spreadsheets save: CSV with any separator, and workbooks.
 //!
 //! [`Sheet`] finds the header and reads the rows as text, and [`Numbers`] reads the numbers among them. [`Writer`]
 //! writes CSV that spreadsheets and `Sheet` read back unchanged. The meaning of columns is up to each command.
@@ -18,6 +18,7 @@ use std::fmt;
 use std::path::Path;
 
 use anyhow::{Context as _, bail, ensure};
+use kvarter_conventions::text::Encoding;
 
 pub(crate) use numbers::rounded;
 pub use numbers::{DecimalMark, Numbers, is_scientific};
@@ -88,8 +89,8 @@ impl Sheet {
     ///
     /// `score` says how much a row looks like the header; 0: not at all. If no row does, the header is the first of the
     /// widest rows, so that the caller can say which column it lacks.
-    pub fn open(path: &Path, score: impl Fn(&[&str]) -> usize) -> anyhow::Result<Self> {
-        Self::read(&Content::open(path)?, None, score)
+    pub fn open(path: &Path, encoding: Encoding, score: impl Fn(&[&str]) -> usize) -> anyhow::Result<Self> {
+        Self::read(&Content::open(path, encoding)?, None, score)
     }
 
     /// Like [`Sheet::open`], for a file that is open, and with the value of an option `--sheet`.
@@ -106,6 +107,7 @@ impl Sheet {
                 "{} is not a workbook and has no sheets: do not name one",
                 content.path().display()
             );
+            content.check_encoding()?;
             let sheet = Self::read_text(content, &score);
             let is_header = |header: &[String]| score(&Vec::from_iter(header.iter().map(String::as_str))) > 0;
             if !matches!(&sheet, Ok(Some(sheet)) if is_header(&sheet.header)) {
@@ -242,6 +244,17 @@ impl fmt::Display for Sheet {
         self.name.as_ref().map_or(Ok(()), |name| write!(f, ", sheet `{name}`"))?;
         self.part.as_ref().map_or(Ok(()), |part| write!(f, " (header in line {})", part.line))
     }
+}
+
+/// The first line of a text file that is not in `encoding`. `None` also for a workbook, and for a file that is no table.
+pub fn malformed_line(path: &Path, encoding: Encoding) -> anyhow::Result<Option<u64>> {
+    let content = Content::open(path, encoding)?;
+    if workbook::is_workbook(&content.start()?) {
+        return Ok(None);
+    }
+    let Err(error) = content.check_encoding() else { return Ok(None) };
+    let remark = error.downcast::<Remark>()?;
+    Ok(remark.coded.arguments.get("line").and_then(|line| line.parse().ok()))
 }
 
 fn quoted(names: &[String]) -> String {

@@ -11,7 +11,6 @@ mod plan;
 mod record;
 mod remarks;
 mod report;
-mod rows;
 mod stop_times;
 #[cfg(test)]
 mod tests;
@@ -23,6 +22,7 @@ use anyhow::Context as _;
 use jiff::Timestamp;
 use jiff::tz::TimeZone;
 use kvarter_api::{Client, DistrictName};
+use kvarter_conventions::text::Encoding;
 use kvarter_kit::calendar::Calendar;
 use serde_json::Value as Json;
 
@@ -66,7 +66,7 @@ pub async fn import_for_replay(
 /// Whether `path` is an archive or a directory with the files of a GTFS feed.
 pub(crate) fn is_feed(path: &Path) -> bool {
     // Opening a pipe again could block.
-    (path.is_file() || path.is_dir()) && files::Files::open(path).is_ok()
+    (path.is_file() || path.is_dir()) && files::Files::open(path, Encoding::default()).is_ok()
 }
 
 /// Reads the time zone of a feed's agency.

@@ -1,10 +1,10 @@
-//! Reads the text files that people give a client, however their editor or shell has saved them.
+//! Reads the text files that people give a client: in UTF-8, or as their byte order mark says.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, anyhow, ensure};
-pub use kvarter_outbound::decoded;
+use kvarter_conventions::text::decode_file;
 
 /// An error about a file, or its context. The path lets a caller find the setting that names the file.
 #[derive(Debug)]
@@ -29,8 +29,7 @@ impl fmt::Display for UnusableFile {
 impl std::error::Error for UnusableFile {}
 
 pub fn read(file: &Path) -> anyhow::Result<String> {
-    let bytes = std::fs::read(file).with_context(|| UnusableFile::new(file, "cannot be read"))?;
-    Ok(decoded(&bytes))
+    std::fs::read(file).and_then(decode_file).with_context(|| UnusableFile::new(file, "cannot be read"))
 }
 
 /// A password or token, without the line break after it.

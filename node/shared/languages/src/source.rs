@@ -5,6 +5,7 @@ use std::io::Write as _;
 use std::path::{Path, PathBuf};
 use std::{env, fs, io};
 
+use kvarter_conventions::text::decode_file;
 use unic_langid::LanguageIdentifier;
 
 use crate::Languages;
@@ -111,9 +112,9 @@ pub(crate) fn read_below(root: &Path, prefix: &str, files: &mut Vec<File>, fault
             read_below(root, &format!("{path}/"), files, faults);
             continue;
         }
-        match fs::read_to_string(root.join(&path)) {
-            Ok(content) => files.push(File { path, content: content.trim_start_matches('\u{feff}').to_owned() }),
-            Err(error) => faults.push(Fault { place: path, cause: format!("cannot be read as UTF-8 text: {error}") }),
+        match fs::read(root.join(&path)).and_then(decode_file) {
+            Ok(content) => files.push(File { path, content }),
+            Err(error) => faults.push(Fault { place: path, cause: format!("cannot be read: {error}") }),
         }
     }
 }

@@ -22,7 +22,7 @@ use base64::Engine as _;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
 use http::StatusCode;
 use http::header::{ACCEPT, CONTENT_TYPE};
-use kvarter_outbound::{BodyError, Proxies, Trust, decoded, is_safe_address, read_body};
+use kvarter_outbound::{BodyError, Proxies, Trust, decode_file, is_safe_address, read_body};
 use reqwest::{RequestBuilder, redirect};
 use ring::digest::{SHA256, digest};
 use serde::de::DeserializeOwned;
@@ -316,7 +316,7 @@ async fn read_client_secret(file: PathBuf) -> Result<Option<String>, ProviderErr
     }
     let secret = spawn_blocking(|| std::fs::read(file)).await.unwrap_or_else(|error| Err(error.into()));
     let unusable = |error| ProviderError::Setting { key: "client_secret_file", reason: causes(&error) };
-    Ok(Some(decoded(&secret.map_err(unusable)?).trim().to_owned()))
+    Ok(Some(secret.and_then(decode_file).map_err(unusable)?.trim().to_owned()))
 }
 
 async fn fetch<T: DeserializeOwned>(request: RequestBuilder, address: &str) -> Result<T, ProviderError> {

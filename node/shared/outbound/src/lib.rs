@@ -18,15 +18,14 @@ mod safe_address;
 mod store;
 #[cfg(test)]
 mod test_harness;
-mod text;
 mod trust;
 
 pub use body::{BodyError, read_body};
 pub use error::ConnectionError;
 pub use kvarter_conventions::plain_pem;
+pub use kvarter_conventions::text::decode_file;
 pub use proxies::Proxies;
 pub use route::{Route, RouteConnector, Socket, handshake};
 pub use safe_address::{is_loopback, is_safe_address};
 pub use store::{StoreError, UnusableStore, delete_and_check, open_s3_pages, open_store};
-pub use text::decoded;
 pub use trust::{Trust, UnusablePem, provider};

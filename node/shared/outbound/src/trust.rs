@@ -5,7 +5,7 @@
 //! the usual check refuses an authority as a server. Its dates and its name are checked in both cases.
 
 use std::ffi::OsString;
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 use std::sync::{Arc, OnceLock};
 use std::{env, fs};
 
@@ -103,11 +103,21 @@ impl Trust {
             let mut certificates = self.named.clone();
             let mut problem = None;
             if self.includes_system {
-                let system = rustls_native_certs::load_native_certs();
-                problem = system.errors.first().map(ToString::to_string);
-                certificates.extend(system.certs);
                 let files = named_files(env::var_os("SSL_CERT_FILE"), env::var_os("SSL_CERT_DIR"));
-                certificates.extend(files.iter().flat_map(|file| overlooked_certificates(file)));
+                // The library would read these files too, but only without a byte order mark.
+                if files.is_empty() {
+                    let system = rustls_native_certs::load_native_certs();
+                    problem = system.errors.first().map(ToString::to_string);
+                    certificates.extend(system.certs);
+                }
+                for file in files {
+                    match fs::read(&file) {
+                        Ok(pem) => {
+                            certificates.extend(CertificateDer::pem_slice_iter(&plain_pem(&pem)).map_while(Result::ok))
+                        }
+                        Err(error) => problem = Some(format!("{} cannot be read: {error}", file.display())),
+                    }
+                }
             }
             let mut roots = RootCertStore::empty();
             roots.add_parsable_certificates(certificates.iter().filter(|certificate| may_issue(certificate)).cloned());
@@ -162,17 +172,6 @@ fn named_files(file: Option<OsString>, dirs: Option<OsString>) -> Vec<PathBuf> {
     let entries = env::split_paths(&dirs).filter_map(|dir| fs::read_dir(dir).ok()).flatten();
     let in_dirs = entries.filter_map(Result::ok).map(|entry| entry.path()).filter(|path| path.is_file());
     file.map(PathBuf::from).into_iter().chain(in_dirs).collect()
-}
-
-/// The certificates in `file` if it has a byte order mark or is in UTF-16, which hides them from the library that loads
-/// the system's authorities. That library reports a file that cannot be read.
-fn overlooked_certificates(file: &Path) -> Vec<CertificateDer<'static>> {
-    let bytes = fs::read(file).unwrap_or_default();
-    let pem = plain_pem(&bytes);
-    if pem == bytes {
-        return Vec::new();
-    }
-    CertificateDer::pem_slice_iter(&pem).map_while(Result::ok).collect()
 }
 
 /// Says why a certificate is refused. For the most common reasons, the library has only the names of its codes.
@@ -341,16 +340,14 @@ mod tests {
         let own = SelfSigned::new(&["relay.invalid"]).pem;
         let marked = format!("\u{feff}{}", String::from_utf8_lossy(&own));
         let utf_16: Vec<u8> = marked.encode_utf16().flat_map(u16::to_le_bytes).collect();
-        let file = tempfile::NamedTempFile::new().unwrap();
         for (saved, count) in [(marked.repeat(2).into_bytes(), 2), (marked.into_bytes(), 1), (utf_16, 1)] {
             assert_eq!(check(&saved, &own, "relay.invalid", NOW_S), Ok(()));
-            fs::write(file.path(), saved).unwrap();
-            assert_eq!(overlooked_certificates(file.path()).len(), count);
+            assert_eq!(Trust::system("--ca").adding(&saved).unwrap().named.len(), count);
         }
     }
 
     #[test]
-    fn the_files_of_all_named_directories_are_searched_for_marked_certificates() {
+    fn the_files_of_all_named_directories_are_searched_for_certificates() {
         let dir = tempfile::tempdir().unwrap();
         let in_dir = dir.path().join("town.pem");
         fs::write(&in_dir, "").unwrap();

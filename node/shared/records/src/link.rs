@@ -3,6 +3,7 @@
 //! The page's `secrets.js` makes the same links, so that no node sees a secret. Both are tested with
 //! `node/tests/codes-and-links.json`.
 
+use data_encoding::HEXLOWER;
 use jiff::Timestamp;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Twin, Value};
@@ -75,7 +76,7 @@ impl Link {
 /// SHA-256 in hexadecimal digits. A secret has 128 random bits, so it needs no salt.
 pub fn digest(secret: &str) -> String {
     let digest = ring::digest::digest(&ring::digest::SHA256, secret.as_bytes());
-    digest.as_ref().iter().map(|byte| format!("{byte:02x}")).collect()
+    HEXLOWER.encode(digest.as_ref())
 }
 
 /// Of the record in the district `city`.

@@ -4,6 +4,7 @@
 
 use std::fmt;
 
+use data_encoding::HEXLOWER;
 use ring::digest::{SHA256, digest};
 use ring::hmac;
 
@@ -86,17 +87,13 @@ impl Voter {
 
     /// The entry on the roll.
     pub fn id(&self) -> String {
-        hexadecimal(&self.pseudonym)
+        HEXLOWER.encode(&self.pseudonym)
     }
 
     /// The record in the district `city`. It has a digest of `round`, which can be as long as a name.
     pub fn box_name(&self, round: &str) -> String {
-        format!("box-{:.12}-{}", hexadecimal(digest(&SHA256, round.as_bytes()).as_ref()), self.box_number)
+        format!("box-{:.12}-{}", HEXLOWER.encode(digest(&SHA256, round.as_bytes()).as_ref()), self.box_number)
     }
-}
-
-fn hexadecimal(bytes: &[u8]) -> String {
-    bytes.iter().map(|byte| format!("{byte:02x}")).collect()
 }
 
 #[cfg(test)]

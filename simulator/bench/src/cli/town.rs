@@ -7,6 +7,7 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::Args;
 use kvarter_api::{Client, ClientConfig, Profile};
+use kvarter_conventions::text::Encoding;
 use kvarter_kit::output::is_confirmed;
 use kvarter_kit::{OUTAGE_MAX, counted, parse_duration};
 use serde::Serialize;
@@ -39,7 +40,7 @@ pub(super) struct TownArgs {
     #[arg(required_unless_present = "like")]
     list: Option<PathBuf>,
     /// Copy the devices of the cluster with this client profile, which is only read
-    #[arg(long, value_name = "PROFILE", conflicts_with_all = ["list", "district", "sheet", "map"])]
+    #[arg(long, value_name = "PROFILE", conflicts_with_all = ["list", "district", "encoding", "sheet", "map"])]
     like: Option<PathBuf>,
     /// YAML file of a kind that the cluster lacks, which is added for the run; repeat it for more kinds. A name without
     /// a dot or slash is the kind of the rows that have none
@@ -48,6 +49,9 @@ pub(super) struct TownArgs {
     /// District of the rows that have none
     #[arg(long)]
     district: Option<String>,
+    /// Encoding of a CSV file, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8")]
+    encoding: Encoding,
     /// Sheet of the workbook; by default the first with a column of ids
     #[arg(long, value_name = "NAME")]
     sheet: Option<String>,
@@ -131,6 +135,7 @@ impl TownArgs {
                 file: file.clone(),
                 kind: names.pop(),
                 district: self.district.clone(),
+                encoding: self.encoding,
                 sheet: self.sheet.clone(),
                 map: self.map.clone(),
                 notation: crate::OptionNotation::CommandLine,

@@ -11,6 +11,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use anyhow::Context as _;
+use data_encoding::HEXLOWER;
 use kvarter_api::DeviceName;
 use ring::digest::{Context as Hasher, SHA256};
 use tokio::task::spawn_blocking;
@@ -20,7 +21,7 @@ use super::names::ID_DIGITS;
 
 /// A larger file is refused unread, since the reader keeps all values in memory. A day of hourly values from 200,000
 /// meters fits, with up to 110 bytes in a row.
-const FILE_BYTES_MAX: u64 = 512 << 20;
+pub(super) const FILE_BYTES_MAX: u64 = 512 << 20;
 /// The first bytes of `.xlsx` and `.ods`, and of `.xls`. These formats have no lines.
 const WORKBOOK_STARTS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
 
@@ -35,7 +36,7 @@ pub(super) struct FetchedFile {
 }
 
 #[derive(Clone)]
-pub(super) struct LocalCopy(Arc<File>);
+pub(super) struct LocalCopy(pub(super) Arc<File>);
 
 impl LocalCopy {
     /// Copies a file or a pipe of this machine.
@@ -122,7 +123,7 @@ impl DeliveryIds {
     }
 
     fn finish(self) -> String {
-        self.0.finish().as_ref()[..ID_DIGITS / 2].iter().map(|byte| format!("{byte:02x}")).collect()
+        HEXLOWER.encode(&self.0.finish().as_ref()[..ID_DIGITS / 2])
     }
 }
 

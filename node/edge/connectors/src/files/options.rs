@@ -50,8 +50,12 @@ impl FromArgMatches for FileOptions {
     fn from_arg_matches(matches: &ArgMatches) -> Result<Self, clap::Error> {
         let mut options = offered_options();
         options.sort_by(|one, other| one.get_long().cmp(&other.get_long()));
-        let words: Vec<String> = options.iter().flat_map(|option| words_of(option, matches)).collect();
+        let mut words: Vec<String> = options.iter().flat_map(|option| words_of(option, matches)).collect();
         let readings = ReadingsOptions::from_arg_matches(&import_command().try_get_matches_from(&words)?)?;
+        // Stored deliveries in this encoding have ids without the option, and a repeat of one must still be recognised.
+        if readings.encoding.name() == "windows-1252" {
+            words.retain(|word| !word.starts_with("--encoding="));
+        }
         Ok(Self { readings, words })
     }
 
@@ -77,5 +81,13 @@ mod tests {
         assert_eq!(of_table.words, ["--map=time=Dato", "--map=energy=Forbrug", "--per-interval", "--time-zone=-01:00"]);
         assert_eq!(of_line.words, of_table.words);
         assert!(of_line.readings.time_zone.is_some());
+    }
+
+    #[test]
+    fn naming_the_encoding_of_excel_changes_no_id() {
+        let options = |table: &str| parse_options::<FileOptions>(&table.parse().unwrap()).unwrap();
+        let excel = options("encoding = 'windows-1252'");
+        assert_eq!((excel.readings.encoding.name(), excel.words), ("windows-1252", Vec::new()));
+        assert_eq!(options("encoding = 'windows-1250'").words, ["--encoding=windows-1250"]);
     }
 }

@@ -4,6 +4,7 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_conventions::eui;
+use kvarter_conventions::text::decode;
 use kvarter_records::kinds::connector::text as refusals;
 use serde_json::Value as Json;
 
@@ -183,14 +184,10 @@ impl Mapping {
     }
 
     fn parse(&self, payload: &[u8]) -> Result<Json, Refusal> {
-        let payload = payload.strip_prefix("\u{feff}".as_bytes()).unwrap_or(payload);
-        serde_json::from_slice(payload).or_else(|error| {
+        let text = decode(payload).map_err(|_malformed| refusals::BINARY.to_owned())?;
+        serde_json::from_str(&text).or_else(|error| {
             let takes_all = self.file.attributes.values().flat_map(|rules| &rules.0).any(|it| it.pointer.0.is_empty());
-            match std::str::from_utf8(payload) {
-                Ok(text) if takes_all => Ok(text.trim().into()),
-                Ok(_) => Err(refusals::not_json(error)),
-                Err(_) => Err(refusals::BINARY.to_owned()),
-            }
+            if takes_all { Ok(text.trim().into()) } else { Err(refusals::not_json(error)) }
         })
     }
 

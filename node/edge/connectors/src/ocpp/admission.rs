@@ -8,6 +8,7 @@ use std::sync::OnceLock;
 use anyhow::{Context as _, ensure};
 use base64::Engine as _;
 use base64::prelude::BASE64_STANDARD;
+use data_encoding::HEXLOWER;
 use http::{HeaderMap, Request, Response, StatusCode, header};
 use hyper::body::Incoming;
 use hyper::server::conn::http1;
@@ -18,9 +19,9 @@ use kvarter_kit::guard::{TOKEN_BYTES_MIN, hashed};
 use kvarter_kit::http_server::HEAD_BYTES_MAX;
 use kvarter_kit::tls::Socket;
 use percent_encoding::percent_decode_str;
-use ring::digest::{SHA1_FOR_LEGACY_USE_ONLY, digest};
 use tokio::net::TcpStream;
 use tokio_rustls::TlsAcceptor;
+use tokio_tungstenite::tungstenite::handshake::derive_accept_key;
 use url::Url;
 
 use super::frame::OcppVersion;
@@ -28,8 +29,6 @@ use crate::health::Health;
 
 /// Maximum length of a station's id, as specified in OCPP 2.0.1.
 const STATION_ID_BYTES_MAX: usize = 48;
-/// The fixed GUID of the WebSocket handshake (RFC 6455).
-const WEBSOCKET_GUID: &[u8] = b"258EAFA5-E914-47DA-95CA-C5AB0DC85B11";
 
 pub(super) struct Gate {
     pub(super) tls: Option<TlsAcceptor>,
@@ -86,7 +85,7 @@ impl Passwords {
         let encoded = authorization.split_once(' ').filter(|(scheme, _)| scheme.eq_ignore_ascii_case("basic"));
         let decoded = encoded.and_then(|(_, encoded)| BASE64_STANDARD.decode(encoded.trim()).ok()).unwrap_or_default();
         let Some(password) = decoded.strip_prefix(format!("{id}:").as_bytes()) else { return false };
-        let digits: String = password.iter().map(|byte| format!("{byte:02x}")).collect();
+        let digits = HEXLOWER.encode(password);
         let forms = [password, digits.as_bytes(), digits.to_uppercase().as_bytes()].map(hashed);
         self.0.get(&id.to_ascii_lowercase()).is_some_and(|known| forms.contains(known))
     }
@@ -148,12 +147,11 @@ impl Gate {
             return Err(HandshakeError::WebPage);
         }
         let key = text(header::SEC_WEBSOCKET_KEY).ok_or(HandshakeError::NoWebSocket)?;
-        let proof = digest(&SHA1_FOR_LEGACY_USE_ONLY, &[key.as_bytes(), WEBSOCKET_GUID].concat());
         let mut response = Response::builder()
             .status(StatusCode::SWITCHING_PROTOCOLS)
             .header(header::CONNECTION, "Upgrade")
             .header(header::UPGRADE, "websocket")
-            .header(header::SEC_WEBSOCKET_ACCEPT, BASE64_STANDARD.encode(proof));
+            .header(header::SEC_WEBSOCKET_ACCEPT, derive_accept_key(key.as_bytes()));
         let mut version = OcppVersion::V16;
         if headers.contains_key(header::SEC_WEBSOCKET_PROTOCOL) {
             version = newest_offered(headers).ok_or(HandshakeError::Version)?;

@@ -11,6 +11,7 @@ use anyhow::Context as _;
 use http::header::{ACCEPT, AUTHORIZATION, LINK};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use jiff::Timestamp;
+use kvarter_conventions::text::decode;
 use kvarter_kit::oauth::{OauthClient, OauthCredentials};
 use kvarter_kit::text_file::read_secret;
 use kvarter_kit::{counted, log, tls};
@@ -225,8 +226,8 @@ impl Page {
         if body.is_empty() {
             return Ok(Self::default());
         }
-        let body = body.strip_prefix("\u{feff}".as_bytes()).unwrap_or(body);
-        let json: Json = serde_json::from_slice(body).map_err(text::not_json)?;
+        let body = decode(body).map_err(text::not_json)?;
+        let json: Json = serde_json::from_str(&body).map_err(text::not_json)?;
         let elements = mapping.observe_answer(&json, POLL_ROWS_MAX, now)?;
         Ok(Self { json, elements: elements.len(), rows: elements.into_iter().flatten().collect() })
     }

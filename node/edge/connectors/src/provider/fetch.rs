@@ -11,6 +11,7 @@ use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, EXPIRES, IF_MODIFIED_SINCE
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use jiff::Timestamp;
 use jiff::fmt::rfc2822::DateTimeParser;
+use kvarter_conventions::text::decode;
 use kvarter_kit::{printable, tls};
 use kvarter_outbound::{BodyError, Proxies, read_body};
 use reqwest::redirect::{Attempt, Policy};
@@ -196,7 +197,7 @@ impl Fetcher {
 
 async fn read_text(response: reqwest::Response) -> Result<String, String> {
     let bytes = read_bytes(response, ANSWER_BYTES_MAX).await?;
-    Ok(String::from_utf8_lossy(&bytes).trim_start_matches('\u{feff}').to_owned())
+    decode(&bytes).map_err(|error| format!("the answer cannot be read: {error}"))
 }
 
 /// Reads the body, and decompresses it if the server has compressed it.

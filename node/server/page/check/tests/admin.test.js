@@ -146,10 +146,12 @@ test("a device is moved, keeps what others changed meanwhile, and is retired onl
   assert.equal(await deviceOf("old-town/bin-8"), undefined);
 });
 
-test("a Danish list is imported on a phone in 14 taps, after a preview that changes nothing", async () => {
+test("a Danish list is imported on a phone in 15 taps, after a preview that changes nothing", async () => {
   await show(phone, "/devices", "td");
   await click(phone.getByRole("link", { name: "Importér en liste" }));
   await chooseFile(phone, BINS);
+  await phone.getByText("er ikke i UTF-8").waitFor();
+  await click(phone.getByRole("button", { name: "Læs som Windows-1252" }));
   await phone.getByText("Vælg en type.").waitFor();
   await choose(phone, "Type", "Affaldsbeholder");
   await choose(phone, "Distrikt", "Old town");
@@ -166,7 +168,7 @@ test("a Danish list is imported on a phone in 14 taps, after a preview that chan
   await click(phone.getByRole("button", { name: "Importér 2 enheder" }));
   await phone.getByText("2 enheder er importeret").waitFor();
   await phone.locator(".row", { hasText: "Række 5" }).getByText("stor").waitFor();
-  assert.equal(clicks, 14);
+  assert.equal(clicks, 15);
 
   const { title, location, properties } = await deviceOf("old-town/b-001");
   assert.deepEqual([title, location.latitude.toFixed(4), location.longitude.toFixed(4)], ["Bøgevej 1", "56.1500", "10.2100"]);

@@ -1,6 +1,7 @@
 //! Converts between encoded messages and their JSON form (<https://protobuf.dev/programming-guides/json>). Pure.
 
 use bytes::Bytes;
+use kvarter_conventions::text::decode;
 use prost_reflect::prost::Message as _;
 use prost_reflect::{
     DynamicMessage, FieldDescriptor, Kind, MessageDescriptor, ReflectMessage as _, SerializeOptions, Value,
@@ -16,9 +17,6 @@ const TIMESTAMP_RANGE_S: (i64, i64) = (-62_135_596_800, 253_402_300_799);
 const DURATION_RANGE_S: (i64, i64) = (-315_576_000_000, 315_576_000_000);
 const NANOS_MAX: i32 = 999_999_999;
 
-/// Editors and shells of Windows put it before a text.
-const BYTE_ORDER_MARK: &[u8] = "\u{feff}".as_bytes();
-
 /// What becomes of a field that is 0, false or empty.
 #[derive(Clone, Copy)]
 pub(super) enum Zeros {
@@ -29,10 +27,10 @@ pub(super) enum Zeros {
 }
 
 pub(super) fn from_json(kind: MessageDescriptor, json: &[u8]) -> Result<Bytes, Status> {
-    let json = json.strip_prefix(BYTE_ORDER_MARK).unwrap_or(json);
-    let json = if json.is_empty() { b"{}" } else { json };
+    let json = decode(json).map_err(|error| Status::invalid_argument(format!("the request is malformed: {error}")))?;
+    let json = if json.is_empty() { "{}" } else { &json };
     let malformed = |error: serde_json::Error| Status::invalid_argument(format!("the request is malformed: {error}"));
-    let mut reader = serde_json::Deserializer::from_slice(json);
+    let mut reader = serde_json::Deserializer::from_str(json);
     let message = DynamicMessage::deserialize(kind, &mut reader).map_err(malformed)?;
     reader.end().map_err(malformed)?;
     Ok(message.encode_to_vec().into())

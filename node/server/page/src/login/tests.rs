@@ -129,7 +129,7 @@ async fn the_providers_refusal_is_shown_as_text() {
     let city = City::new().await;
     let (callback, cookie) = city.begin("/login").await;
     let refused = city.get(0, &callback.replace("code=", "error_description=%3Cb%3E"), &cookie).await;
-    assert!(refused.body.contains("has refused the login: &lt;b>"), "{}", refused.body);
+    assert!(refused.body.contains("has refused the login: &lt;b&gt;"), "{}", refused.body);
     assert!(refused.body.contains("<p role=alert>The login has failed"), "{}", refused.body);
 }
 

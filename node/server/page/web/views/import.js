@@ -15,6 +15,7 @@ import { inPageWords } from "./import/remarks.js";
 
 const FILE_BYTES_MAX = 2 << 20;
 const BATCH_DEVICES = 200;
+const EXCEL_ENCODING = "windows-1252";
 /** So many always fit the 255 bytes of an import's title. */
 const TITLE_CHARACTERS = 63;
 
@@ -92,6 +93,7 @@ function ListImport({ file, options, setOptions }) {
   const refused = rows.filter((row) => row.refusal).length;
   const onChange = (/** @type {object} */ changed) => setOptions({ ...options, ...changed });
   const apply = () => run(async () => setResult(await importList(file, request, importId)));
+  const needsEncoding = isCurrent && preview.problemRemark?.code === "ENCODING" && !options.encoding;
   const remark = count === 0 && refused === 0 ? t("import-nothing-to-do") : t("import-nothing-changed");
   return html`<div class="list-import">
     <${Card} icon="file-text" title=${file.name}>
@@ -101,6 +103,7 @@ function ListImport({ file, options, setOptions }) {
       <${Warnings} preview=${preview} />
       <div class="padded verdict">
         <p role="status">${!isCurrent ? t("import-reading") : problem ? inPageWords(preview.problemRemark, problem) : `${remark} ${refused > 0 ? t("import-refused-stay", { count: refused }) : ""}`}</p>
+        ${needsEncoding && html`<button type="button" class="main" onClick=${() => onChange({ encoding: EXCEL_ENCODING })}>${t("import-read-as-excel")}</button>`}
         ${isCurrent && count > 0 && html`<button type="button" class="main" disabled=${isBusy} onClick=${apply}>${t("import-apply", { count })}</button>`}
       </div>
       ${error && html`<p class="padded error" role="alert">${error} ${t("import-repeat")}</p>`}
@@ -118,7 +121,7 @@ export function ImportView() {
   const choose = (/** @type {any} */ { target }) => {
     if (target.files.length === 0) return;
     setChoice({ file: target.files[0], round: round + 1 });
-    setOptions({ ...options, sheet: "", uses: {} });
+    setOptions({ ...options, encoding: "", sheet: "", uses: {} });
     // The same file may be chosen again after it was corrected.
     target.value = "";
   };

@@ -5,7 +5,7 @@ use std::io::{BufReader, Read};
 use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use encoding_rs_io::DecodeReaderBytesBuilder;
+use kvarter_conventions::text::Encoding;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 
@@ -163,8 +163,7 @@ impl StreetFile {
 
 /// All features, and the member `crs`.
 fn features(reader: impl Read) -> Result<(Vec<Feature>, Option<Value>), Cause> {
-    // Programs on Windows write byte order marks and UTF-16.
-    let decoded = DecodeReaderBytesBuilder::new().utf8_passthru(true).strip_bom(true).build(reader);
+    let decoded = Encoding::default().reader(BufReader::new(reader));
     let mut features = None;
     let mut crs = None;
     for document in serde_json::Deserializer::from_reader(BufReader::new(decoded)).into_iter() {

@@ -19,19 +19,19 @@ pub(super) const GEOMETRY: &str = "geometry";
 const COLUMNS_MAX: usize = 1_000;
 
 pub(super) fn is_json(start: &[u8]) -> bool {
-    let is_before_text = |byte: u8| byte.is_ascii_whitespace() || [0, 0xef, 0xbb, 0xbf, 0xfe, 0xff].contains(&byte);
-    let mut text = start.iter().filter(|byte| !is_before_text(**byte));
+    let mut text = start.iter().filter(|byte| !byte.is_ascii_whitespace());
     // A heading may begin with a bracket too, but not with these.
     matches!((text.next(), text.next()), (Some(b'{'), Some(b'"' | b'}')) | (Some(b'['), Some(b'{' | b']')))
 }
 
 /// Reads a feature collection, a feature, or one of them on each line. Also returns the name in `crs`.
 pub(super) fn read(content: &Content) -> anyhow::Result<(Sheet, Option<String>)> {
+    content.check_encoding()?;
     let path = content.path().display();
     let mut table =
         Table { spool: Spool::new(content.path())?, header: Vec::new(), columns: BTreeMap::new(), rows: 0, crs: None };
     table.column(GEOMETRY);
-    let mut json = serde_json::Deserializer::from_reader(BufReader::new(content.text()?));
+    let mut json = serde_json::Deserializer::from_reader(BufReader::new(content.text()));
     while json.end().is_err() {
         de::Deserializer::deserialize_map(&mut json, Document(&mut table))
             .with_context(|| remark::damaged(format!("{path} cannot be read as GeoJSON")))?;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::Kind;
 use kvarter_api::{DeviceName, DistrictName};
+use kvarter_conventions::text::Encoding;
 use kvarter_geo::Crs;
 
 use super::ListOptions;
@@ -18,6 +19,7 @@ pub struct InventoryFile {
     pub file: PathBuf,
     pub kind: Option<String>,
     pub district: Option<String>,
+    pub encoding: Encoding,
     pub sheet: Option<String>,
     /// Each is `FIELD=COLUMN`.
     pub map: Vec<String>,
@@ -35,6 +37,7 @@ pub fn read_inventory(
         file: source.file.clone(),
         kind: source.kind.clone(),
         district: source.district.as_deref().map(DistrictName::from_typed).transpose()?,
+        encoding: source.encoding,
         sheet: source.sheet.clone(),
         map: source.map.iter().map(|text| text.parse()).collect::<Result<_, String>>().map_err(anyhow::Error::msg)?,
         notation: source.notation,

@@ -60,7 +60,7 @@ pub(super) struct Entry {
 
 impl List {
     pub(super) fn open(options: &ListOptions, kinds: Vec<Kind>, zone: TimeZone) -> anyhow::Result<Self> {
-        Self::read(&Content::open(&options.file)?, options, kinds, zone)
+        Self::read(&Content::open(&options.file, options.encoding)?, options, kinds, zone)
     }
 
     pub(super) fn read(
@@ -76,7 +76,7 @@ impl List {
             has_district: options.district.is_some(),
             is_projected: options.crs.as_ref().is_some_and(Crs::is_projected),
         };
-        let is_geojson = geojson::is_json(&content.start()?);
+        let is_geojson = geojson::is_json(&content.text_start()?);
         let (sheet, own_crs) = if is_geojson {
             ensure!(options.sheet.is_none(), "GeoJSON has no sheets: do not name one");
             let geometry = Mapping {

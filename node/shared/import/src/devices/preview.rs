@@ -41,7 +41,8 @@ pub fn run() -> anyhow::Result<ExitCode> {
     nice(10)?;
     let ListJob { request, kinds, time_zone } = receive()?;
     let request = request.context("the job has no request")?;
-    let content = Content::of_bytes(request.file_name.as_ref(), &request.content)?;
+    let encoding = given(&request.encoding).map(str::parse).transpose()?.unwrap_or_default();
+    let content = Content::of_bytes(request.file_name.as_ref(), &request.content, encoding)?;
     let mut preview = PreviewListResponse::default();
     if let Err(error) = read(&request, &content, kinds, &time_zone, &mut preview) {
         let problem = Remark::of_error(&error);
@@ -117,7 +118,7 @@ fn given(text: &str) -> Option<&str> {
 }
 
 fn headings(request: &PreviewListRequest, content: &Content) -> anyhow::Result<Vec<String>> {
-    let sheet = if geojson::is_json(&content.start()?) {
+    let sheet = if geojson::is_json(&content.text_start()?) {
         geojson::read(content)?.0
     } else {
         Sheet::read(content, given(&request.sheet), |_| 0)?

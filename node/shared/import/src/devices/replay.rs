@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context as _, ensure};
 use kvarter_api::v1::{Kind, KindClass};
 use kvarter_api::{Client, DistrictName};
+use kvarter_conventions::text::Encoding;
 use kvarter_geo::Crs;
 use kvarter_kit::progress::note;
 use kvarter_kit::{counted, similar};
@@ -17,8 +18,8 @@ use crate::value;
 /// The district of devices for which neither the list nor an option names one.
 const DISTRICT: &str = "town";
 
-const OPTIONS: &str = "for the list, write --devices-map instead of --map, --devices-label instead of --label, and \
-    --devices-sheet instead of --sheet";
+const OPTIONS: &str = "for the list, write --devices-map instead of --map, --devices-label instead of --label, \
+    --devices-encoding instead of --encoding, and --devices-sheet instead of --sheet";
 
 #[derive(Debug, clap::Args)]
 pub struct ReplayLists {
@@ -36,6 +37,9 @@ pub struct ReplayLists {
     /// Coordinate system of the places, e.g. EPSG:25832
     #[arg(long, value_name = "EPSG:CODE", requires = "devices")]
     crs: Option<Crs>,
+    /// Encoding of the list, such as windows-1252 for one from Excel. A byte order mark overrides it
+    #[arg(long, value_name = "NAME", default_value = "utf-8", requires = "devices")]
+    devices_encoding: Encoding,
     /// Sheet of the workbook with the list
     #[arg(long, value_name = "NAME", requires = "devices")]
     devices_sheet: Option<String>,
@@ -66,6 +70,7 @@ impl ReplayLists {
             let options = ListOptions {
                 kind: self.kind.clone(),
                 crs: self.crs.clone(),
+                encoding: self.devices_encoding,
                 sheet: self.devices_sheet.clone(),
                 map: self.devices_map.clone(),
                 labels: self.devices_label.clone(),

@@ -44,16 +44,14 @@ fn a_list_is_the_same_however_it_is_saved() {
         let text = LIST.replace("latitude,longitude", name);
         text.replace(",10.21", " 10.21").replace("56.1502 10.2101", "\"56.1502, 10.2101\"")
     };
-    let many: [(&str, Vec<u8>); 16] = [
+    let many: [(&str, Vec<u8>); 14] = [
         ("semicolons and decimal commas", european.clone().into()),
         ("tabs", LIST.replace(',', "\t").into()),
         ("a line for Excel", format!("sep=;\r\n{european}").into()),
         ("lines of Windows", LIST.replace('\n', "\r\n").into()),
         ("a byte order mark", format!("\u{feff}{LIST}").into()),
         ("UTF-16 as Windows writes it", utf_16(&format!("\u{feff}{LIST}"), u16::to_le_bytes)),
-        ("UTF-16 without a mark", utf_16(LIST, u16::to_le_bytes)),
         ("UTF-16, the other way round", utf_16(&format!("\u{feff}{LIST}"), u16::to_be_bytes)),
-        ("Windows-1252", LIST.chars().map(|character| u8::try_from(u32::from(character)).unwrap()).collect()),
         ("capital letters", LIST.replace("device,kind,latitude,longitude", "Device,KIND,Latitude,Lng").into()),
         ("words for kinds", LIST.replace("waste_container", "Waste container").into()),
         ("a title above", format!("Lamps of the harbour,,,,\n,,,,\n{LIST}").into()),
@@ -67,6 +65,13 @@ fn a_list_is_the_same_however_it_is_saved() {
     ];
     for (what, bytes) in many {
         assert_eq!(read(&bytes, "").unwrap(), expected, "{what}");
+    }
+    let windows: Vec<u8> = LIST.chars().map(|character| u8::try_from(character).unwrap()).collect();
+    for (encoding, line, bytes) in [("windows-1252", 2, windows), ("utf-16le", 1, utf_16(LIST, u16::to_le_bytes))] {
+        let refused = read(&bytes, "").unwrap_err().to_string();
+        assert!(refused.contains(&format!("line {line}: the text is not UTF-8")), "{refused}");
+        assert!(refused.contains("--encoding windows-1252"), "{refused}");
+        assert_eq!(read(&bytes, &format!("--encoding {encoding}")).unwrap(), expected, "{encoding}");
     }
 }
 

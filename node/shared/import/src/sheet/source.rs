@@ -1,8 +1,9 @@
 //! Reads rows from a text file. Other formats are converted once to a temporary one, a [`Spool`].
 
 use std::collections::BTreeSet;
+use std::fmt::Display;
 use std::fs::File;
-use std::io::{self, Read};
+use std::io::{self, BufReader, Chain, Read};
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
@@ -10,12 +11,11 @@ use std::sync::Arc;
 
 use anyhow::{Context as _, anyhow, bail};
 use csv::StringRecord;
-use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
-use encoding_rs_io::DecodeReaderBytesBuilder;
+use kvarter_conventions::text::{Encoding, MalformedText};
 
 use super::DecimalMark;
 use super::writer::unprotected;
-use crate::remark;
+use crate::remark::{self, Remark};
 
 pub(crate) const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
 const BUFFER_BYTES: usize = 64 << 10;
@@ -24,8 +24,6 @@ const BYTES_PER_CONTROL: usize = 20;
 /// A line that is added after the last one. If it ends up in a cell, that cell's quote was never closed, which the CSV
 /// reader accepts without an error.
 const END: &str = "\n\0end";
-/// A byte order mark in the middle of joined files, and the same bytes in Windows-1252.
-const BYTE_ORDER_MARKS: [&str; 2] = ["\u{feff}", "ï»¿"];
 
 /// The bytes of a file. Each clone reads from its own position.
 #[derive(Clone)]
@@ -33,11 +31,13 @@ pub(crate) struct Content {
     path: PathBuf,
     file: Arc<File>,
     offset: u64,
+    /// It counts only for text without a byte order mark.
+    encoding: Encoding,
 }
 
 impl Content {
     /// A pipe is copied to a temporary file, since it can be read only once.
-    pub(crate) fn open(path: &Path) -> anyhow::Result<Self> {
+    pub(crate) fn open(path: &Path, encoding: Encoding) -> anyhow::Result<Self> {
         let open = || {
             let mut file = File::open(path)?;
             if file.metadata()?.is_file() {
@@ -47,14 +47,14 @@ impl Content {
             io::copy(&mut file, &mut copy).map(|_| copy)
         };
         let file = open().with_context(|| format!("{} cannot be read", path.display()))?;
-        Ok(Self { path: path.to_owned(), file: Arc::new(file), offset: 0 })
+        Ok(Self { path: path.to_owned(), file: Arc::new(file), offset: 0, encoding })
     }
 
     /// `path` only names the file in messages.
-    pub(crate) fn of_bytes(path: &Path, bytes: &[u8]) -> io::Result<Self> {
+    pub(crate) fn of_bytes(path: &Path, bytes: &[u8], encoding: Encoding) -> io::Result<Self> {
         let file = tempfile::tempfile()?;
         file.write_all_at(bytes, 0)?;
-        Ok(Self { path: path.to_owned(), file: Arc::new(file), offset: 0 })
+        Ok(Self { path: path.to_owned(), file: Arc::new(file), offset: 0, encoding })
     }
 
     pub(crate) fn path(&self) -> &Path {
@@ -66,16 +66,33 @@ impl Content {
     }
 
     /// The first bytes, which show the format.
-    pub(crate) fn start(&self) -> io::Result<Vec<u8>> {
+    pub(super) fn start(&self) -> io::Result<Vec<u8>> {
         let mut start = Vec::new();
         self.clone().take(BUFFER_BYTES as u64).read_to_end(&mut start)?;
         Ok(start)
     }
 
+    /// The start of the text, or the first bytes if they are no text.
+    pub(crate) fn text_start(&self) -> io::Result<Vec<u8>> {
+        let mut start = Vec::new();
+        self.text().take(BUFFER_BYTES as u64).read_to_end(&mut start).map(|_| start).or_else(|_| self.start())
+    }
+
+    /// Reads the whole text, so that a wrong encoding is refused before any row is used.
+    pub(crate) fn check_encoding(&self) -> anyhow::Result<()> {
+        let path = self.path.display();
+        // UTF-16 without a mark can be valid UTF-8, with a zero beside each letter.
+        if matches!(self.text_start()?[..], [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..]) {
+            bail!(remark::encoding(1, path, self.encoding.name()));
+        }
+        let Err(error) = io::copy(&mut self.text(), &mut io::sink()) else { return Ok(()) };
+        self.check_is_text()?;
+        Err(unreadable(&error, &path))
+    }
+
     /// Fails for a document or a binary file, whose bytes would make no sense as headings in a message.
     pub(super) fn check_is_text(&self) -> anyhow::Result<()> {
-        let mut start = Vec::new();
-        self.text()?.take(BUFFER_BYTES as u64).read_to_end(&mut start)?;
+        let start = self.text_start()?;
         let controls = start.iter().filter(|byte| byte.is_ascii_control() && !byte.is_ascii_whitespace()).count();
         let found = if start.starts_with(b"%PDF-") {
             "a PDF document"
@@ -91,24 +108,15 @@ impl Content {
     }
 
     /// The text in UTF-8, without a byte order mark.
-    pub(crate) fn text(&self) -> io::Result<impl Read + use<>> {
-        Ok(self.decoded(self.encoding()?))
+    pub(crate) fn text(&self) -> impl Read + use<> {
+        self.encoding.reader(BufReader::with_capacity(BUFFER_BYTES, self.clone()))
     }
+}
 
-    fn decoded(&self, encoding: Option<&'static Encoding>) -> impl Read + use<> {
-        let mut decoder = DecodeReaderBytesBuilder::new();
-        decoder.encoding(encoding).bom_override(true).strip_bom(true).utf8_passthru(true).build(self.clone())
-    }
-
-    /// `None` for UTF-8, or if the file has a byte order mark.
-    fn encoding(&self) -> io::Result<Option<&'static Encoding>> {
-        match self.start()?[..] {
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] | [0xef, 0xbb, 0xbf, ..] => Ok(None),
-            [0, _, ..] => Ok(Some(UTF_16BE)),
-            [_, 0, ..] => Ok(Some(UTF_16LE)),
-            // Called ANSI by Windows in Western Europe. Any bytes are valid in it.
-            _ => Ok(if is_utf_8(self.clone())? { None } else { Some(WINDOWS_1252) }),
-        }
+fn unreadable(error: &io::Error, file: &impl Display) -> anyhow::Error {
+    match MalformedText::of(error) {
+        Some(malformed) => Remark::of_text(malformed, file).into(),
+        None => anyhow!("{file} cannot be read: {error}"),
     }
 }
 
@@ -142,32 +150,10 @@ impl Read for Excerpts {
     }
 }
 
-fn is_utf_8(mut text: impl Read) -> io::Result<bool> {
-    let mut buffer = vec![0; BUFFER_BYTES];
-    let mut cut = 0;
-    loop {
-        let read = text.read(&mut buffer[cut..])?;
-        let filled = cut + read;
-        cut = match std::str::from_utf8(&buffer[..filled]) {
-            Ok(_) => 0,
-            // The last character continues in the next read.
-            Err(error) if error.error_len().is_none() && read > 0 => {
-                buffer.copy_within(error.valid_up_to()..filled, 0);
-                filled - error.valid_up_to()
-            }
-            Err(_) => return Ok(false),
-        };
-        if read == 0 {
-            return Ok(true);
-        }
-    }
-}
-
 /// CSV with its format.
 #[derive(Clone)]
 pub(super) struct Source {
     content: Content,
-    encoding: Option<&'static Encoding>,
     separator: u8,
     /// All but very old files end their lines with a line feed.
     has_line_feeds: bool,
@@ -181,11 +167,9 @@ pub(super) struct Source {
 
 impl Source {
     pub(super) fn for_each_separator(content: &Content) -> io::Result<[Self; SEPARATORS.len()]> {
-        let encoding = content.encoding()?;
         let has_line_feeds = content.start()?.contains(&b'\n');
         let source = |separator| Self {
             content: content.clone(),
-            encoding,
             separator,
             has_line_feeds,
             fraction_columns: None,
@@ -201,8 +185,7 @@ impl Source {
 
     fn spooled(path: PathBuf, file: Arc<File>, fraction_columns: BTreeSet<usize>) -> Self {
         Self {
-            content: Content { path, file, offset: 0 },
-            encoding: None,
+            content: Content { path, file, offset: 0, encoding: Encoding::default() },
             separator: b',',
             has_line_feeds: true,
             fraction_columns: Some(fraction_columns),
@@ -233,33 +216,20 @@ impl Source {
     }
 
     pub(super) fn rows(&self) -> Rows {
-        let mut reader = csv::ReaderBuilder::new();
-        reader.has_headers(false).flexible(true).delimiter(self.separator).buffer_capacity(BUFFER_BYTES);
-        // With the default terminator, lines that end as Windows ends them are counted one too low.
-        if self.has_line_feeds {
-            reader.terminator(csv::Terminator::Any(b'\n'));
-        }
         let text: Box<dyn Read> = match self.ranges.clone() {
-            Some(ranges) => {
-                Box::new(Excerpts { content: self.content.clone(), ranges, index: 0 }.chain(END.as_bytes()))
-            }
-            None => Box::new(self.content.decoded(self.encoding).chain(END.as_bytes())),
+            Some(ranges) => Box::new(Excerpts { content: self.content.clone(), ranges, index: 0 }),
+            None => Box::new(self.content.text()),
         };
-        Rows {
-            path: self.path().to_owned(),
-            reader: reader.from_reader(text),
-            is_spool: self.fraction_columns.is_some(),
-            raw: StringRecord::new(),
-            row: StringRecord::new(),
-            line: 0,
-        }
+        let rows = Rows::new(self.path().display().to_string(), text, self.separator, self.has_line_feeds);
+        Rows { is_spool: self.fraction_columns.is_some(), ..rows }
     }
 }
 
 /// One pass over the rows.
-pub struct Rows {
-    path: PathBuf,
-    reader: csv::Reader<Box<dyn Read>>,
+pub struct Rows<R = Box<dyn Read>> {
+    /// What errors call the file.
+    name: String,
+    reader: csv::Reader<Chain<R, &'static [u8]>>,
     /// The first cell of each record is the row's number in the original.
     is_spool: bool,
     raw: StringRecord,
@@ -267,7 +237,19 @@ pub struct Rows {
     line: u64,
 }
 
-impl Rows {
+impl<R: Read> Rows<R> {
+    /// `text` is in UTF-8.
+    pub(crate) fn new(name: String, text: R, separator: u8, has_line_feeds: bool) -> Self {
+        let mut reader = csv::ReaderBuilder::new();
+        reader.has_headers(false).flexible(true).delimiter(separator).buffer_capacity(BUFFER_BYTES);
+        // With the default terminator, lines that end as Windows ends them are counted one too low.
+        if has_line_feeds {
+            reader.terminator(csv::Terminator::Any(b'\n'));
+        }
+        let reader = reader.from_reader(text.chain(END.as_bytes()));
+        Self { name, reader, is_spool: false, raw: StringRecord::new(), row: StringRecord::new(), line: 0 }
+    }
+
     /// The next row that is not empty, with the line on which it begins.
     #[expect(clippy::should_implement_trait, reason = "a row borrows from the reader")]
     pub fn next(&mut self) -> anyhow::Result<Option<(u64, &StringRecord)>> {
@@ -285,10 +267,10 @@ impl Rows {
     }
 
     fn read_raw(&mut self) -> anyhow::Result<bool> {
-        let path = self.path.display();
+        let name = &self.name;
         let has_record = self.reader.read_record(&mut self.raw).map_err(|error| match error.kind() {
-            csv::ErrorKind::Utf8 { pos: Some(position), .. } => remark::encoding(position.line(), &path).into(),
-            _ => anyhow!("{path} cannot be read: {error}"),
+            csv::ErrorKind::Io(error) => unreadable(error, name),
+            _ => anyhow!("{name} cannot be read: {error}"),
         })?;
         let text = self.raw.as_slice();
         if !has_record || text == END.trim_start() {
@@ -303,7 +285,7 @@ impl Rows {
             first.max(self.line + 1)
         };
         if text.ends_with(END) {
-            bail!(remark::open_quote(self.line, &path));
+            bail!(remark::open_quote(self.line, name));
         }
         Ok(true)
     }
@@ -311,7 +293,7 @@ impl Rows {
 
 /// The first cell of a file that follows another one. The CSV reader has left its quotes, since they do not begin it.
 fn without_byte_order_mark(cell: &str) -> &str {
-    let Some(cell) = BYTE_ORDER_MARKS.iter().find_map(|mark| cell.strip_prefix(mark)) else { return cell };
+    let Some(cell) = cell.strip_prefix('\u{feff}') else { return cell };
     cell.trim().strip_prefix('"').and_then(|rest| rest.strip_suffix('"')).unwrap_or(cell)
 }
 

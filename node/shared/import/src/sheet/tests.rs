@@ -6,7 +6,9 @@ use super::test_harness::workbook;
 use super::*;
 
 fn open(bytes: &[u8], name: Option<&str>) -> anyhow::Result<Sheet> {
-    Sheet::read(&Content::of_bytes("list".as_ref(), bytes)?, name, |cells| usize::from(cells.contains(&"id")))
+    Sheet::read(&Content::of_bytes("list".as_ref(), bytes, Encoding::default())?, name, |cells| {
+        usize::from(cells.contains(&"id"))
+    })
 }
 
 /// Each row as `LINE: CELL|CELL`.

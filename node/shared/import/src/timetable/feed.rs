@@ -7,14 +7,15 @@ use jiff::Timestamp;
 use jiff::civil::Date;
 use jiff::tz::TimeZone;
 use kvarter_api::v1::Point;
+use kvarter_conventions::text::Encoding;
 
 use super::calendar::{self, Calendar, DAYS_MAX, Period, days_after};
 use super::files::{AGENCY, FREQUENCIES, FeedError, Files, ROUTES, STOP_TIMES, STOPS, TRIPS, whole_number};
 use super::remarks::{Omission, Remarks};
 use super::stop_times::{self, StopTime, TIME, Visit, time};
 
-/// Which routes of a feed are imported.
-#[derive(Debug, Default, clap::Args)]
+/// Which routes of a feed are imported, and how its files are decoded.
+#[derive(Clone, Debug, Default, clap::Args)]
 pub struct Selection {
     /// Import only the lines of this agency, by its name or id
     #[arg(long)]
@@ -22,6 +23,9 @@ pub struct Selection {
     /// Import only the lines with these values of `route_type`, such as 3,700 for buses [default: all]
     #[arg(long, value_name = "NUMBERS", value_delimiter = ',')]
     pub(super) route_type: Vec<u32>,
+    /// Each command has its own option, since a replay also reads files of readings.
+    #[arg(skip)]
+    pub encoding: Encoding,
 }
 
 impl Selection {
@@ -118,13 +122,13 @@ impl Table<String> {
 
 impl Feed {
     pub(super) fn read_time_zone(path: &Path, selection: &Selection) -> Result<TimeZone, FeedError> {
-        let mut files = Files::open(path)?;
+        let mut files = Files::open(path, selection.encoding)?;
         Ok(Agencies::read(&mut files, selection.agency.as_deref())?.time_zone)
     }
 
     /// Reads an archive or a directory.
     pub(super) fn read(path: &Path, selection: &Selection, now: Timestamp) -> Result<Self, FeedError> {
-        let mut files = Files::open(path)?;
+        let mut files = Files::open(path, selection.encoding)?;
         let agencies = Agencies::read(&mut files, selection.agency.as_deref())?;
         let lines = lines(&mut files, &agencies, &selection.route_type)?;
         let calendars = calendar::read(&mut files)?;
@@ -151,7 +155,6 @@ impl Feed {
             feed.add(trip, own).map_err(|(line, cause)| files.error_at(STOP_TIMES, line, cause))?;
         }
         feed.choose_days(&calendars, declared_start);
-        feed.remarks.windows_1252 = files.windows_1252;
         Ok(feed)
     }
 

@@ -2,10 +2,14 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;
-use std::io::{self, Read};
-use std::path::{Path, PathBuf};
+use std::io::{self, BufRead as _, BufReader, Read};
+use std::path::Path;
 
-use super::rows::{Cells, Rows};
+use csv::StringRecord;
+use kvarter_conventions::text::Encoding;
+
+use crate::remark;
+use crate::sheet::Rows;
 
 pub(super) const AGENCY: &str = "agency.txt";
 pub(super) const CALENDAR: &str = "calendar.txt";
@@ -19,14 +23,17 @@ pub(super) const TRIPS: &str = "trips.txt";
 
 const REQUIRED: [&str; 5] = [AGENCY, ROUTES, STOPS, TRIPS, STOP_TIMES];
 const ARCHIVE: &str = "GTFS archive";
+/// GTFS allows only the comma; spreadsheets write the others.
+const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
 
 #[derive(Debug, thiserror::Error)]
-#[error("{}: {file}{}: {cause}", path.display(), line.map(|line| format!(", line {line}")).unwrap_or_default())]
-pub(super) struct FeedError {
-    path: PathBuf,
-    file: &'static str,
-    line: Option<u32>,
-    cause: String,
+#[error("{0}")]
+pub(super) struct FeedError(String);
+
+impl FeedError {
+    fn at(path: &Path, file: &str, line: u32, cause: &str) -> Self {
+        Self(format!("{}: {file}, line {line}: {cause}", path.display()))
+    }
 }
 
 pub(super) struct Files<'a> {
@@ -34,8 +41,7 @@ pub(super) struct Files<'a> {
     archive: Option<zip::ZipArchive<File>>,
     /// Paths within the archive or directory, by the file's name in lower case.
     entries: BTreeMap<String, String>,
-    /// The files read so far that are not in UTF-8.
-    pub(super) windows_1252: Vec<&'static str>,
+    encoding: Encoding,
 }
 
 /// A row with the names of its columns.
@@ -44,13 +50,13 @@ pub(super) struct Row<'a> {
     file: &'static str,
     pub(super) line: u32,
     columns: &'a [String],
-    cells: &'a Cells,
+    cells: &'a StringRecord,
 }
 
 impl<'a> Files<'a> {
     /// Fails unless `path` holds exactly one feed, with all files that GTFS requires.
-    pub(super) fn open(path: &'a Path) -> Result<Self, FeedError> {
-        let mut files = Self { path, archive: None, entries: BTreeMap::new(), windows_1252: Vec::new() };
+    pub(super) fn open(path: &'a Path, encoding: Encoding) -> Result<Self, FeedError> {
+        let mut files = Self { path, archive: None, entries: BTreeMap::new(), encoding };
         let entries = files.list().map_err(|error| files.error(ARCHIVE, error.to_string()))?;
         // Some agencies put all files into a folder of the archive.
         let of_trips = entries.iter().map(|entry| folder_and_name(entry)).filter(|(_, name)| name == TRIPS);
@@ -86,11 +92,11 @@ impl<'a> Files<'a> {
 
     /// An error about a file as a whole.
     pub(super) fn error(&self, file: &'static str, cause: impl Into<String>) -> FeedError {
-        FeedError { path: self.path.to_owned(), file, line: None, cause: cause.into() }
+        FeedError(format!("{}: {file}: {}", self.path.display(), cause.into()))
     }
 
     pub(super) fn error_at(&self, file: &'static str, line: u32, cause: impl Into<String>) -> FeedError {
-        FeedError { line: Some(line), ..self.error(file, cause) }
+        FeedError::at(self.path, file, line, &cause.into())
     }
 
     /// Passes each row of a file to `take`. A file that is missing has no rows.
@@ -100,35 +106,49 @@ impl<'a> Files<'a> {
         mut take: impl FnMut(Row<'_>) -> Result<(), FeedError>,
     ) -> Result<(), FeedError> {
         let path = self.path;
-        let error = |line, cause| FeedError { path: path.to_owned(), file, line, cause };
-        let Some(mut rows) = self.rows(file).map_err(|cause| error(None, cause.to_string()))? else { return Ok(()) };
-        let mut cells = Cells::default();
+        let name = format!("{}: {file}", path.display());
+        let rows = self.rows(file, name.clone()).map_err(|cause| FeedError(format!("{name}: {cause}")))?;
+        let Some(mut rows) = rows else { return Ok(()) };
         let mut columns = Vec::new();
-        while rows.read(&mut cells).map_err(|cause| error(Some(rows.line), cause.to_string()))? {
-            if columns.is_empty() {
-                columns = header(&cells).map_err(|cause| error(Some(rows.line), cause))?;
-            } else if cells.iter().skip(columns.len()).any(|cell| !cell.is_empty()) {
-                let counts = format!("{} cells for {} columns", cells.iter().count(), columns.len());
-                return Err(error(Some(rows.line), format!("{counts}; put a text that has a comma in quotes")));
-            } else {
-                take(Row { path, file, line: rows.line, columns: &columns, cells: &cells })?;
+        while let Some((line, mut cells)) = rows.next().map_err(|error| FeedError(error.to_string()))? {
+            let line = u32::try_from(line).unwrap_or(u32::MAX);
+            let joined: StringRecord;
+            if cells.as_slice().contains('\n') {
+                // The opening quote of a later row has closed this cell, and that row's closing quote is left over.
+                if cells.iter().any(|cell| cell.contains('\n') && cell.matches('"').count() % 2 == 1) {
+                    return Err(FeedError(remark::open_quote(line, name).to_string()));
+                }
+                // Signs have no use for a line break.
+                joined = cells.iter().map(|cell| Vec::from_iter(cell.lines()).join(" ")).collect();
+                cells = &joined;
             }
-        }
-        let has_windows_1252 = rows.has_windows_1252;
-        drop(rows);
-        if has_windows_1252 {
-            self.windows_1252.push(file);
+            if columns.is_empty() {
+                columns = header(cells).map_err(|cause| FeedError::at(path, file, line, &cause))?;
+            } else if cells.iter().skip(columns.len()).any(|cell| !cell.is_empty()) {
+                let counts = format!("{} cells for {} columns", cells.len(), columns.len());
+                let remedy = "put a text that has a comma in quotes, without a space before them";
+                return Err(FeedError::at(path, file, line, &format!("{counts}; {remedy}")));
+            } else {
+                take(Row { path, file, line, columns: &columns, cells })?;
+            }
         }
         Ok(())
     }
 
-    fn rows(&mut self, file: &str) -> io::Result<Option<Rows<Box<dyn Read + '_>>>> {
+    /// Errors of the rows call the file `name`.
+    fn rows(&mut self, file: &str, name: String) -> io::Result<Option<Rows<impl Read>>> {
         let Some(entry) = self.entries.get(file) else { return Ok(None) };
         let bytes: Box<dyn Read + '_> = match &mut self.archive {
             Some(archive) => Box::new(archive.by_name(entry)?),
             None => Box::new(File::open(self.path.join(entry))?),
         };
-        Rows::new(bytes).map(Some)
+        let mut text = BufReader::new(self.encoding.reader(BufReader::new(bytes)));
+        // The first row meets the same error, and names the remedy.
+        let start = text.fill_buf().unwrap_or_default();
+        let mut lines = start.split(|byte| matches!(byte, b'\n' | b'\r'));
+        let separator = lines.find_map(|line| SEPARATORS.into_iter().find(|separator| line.contains(separator)));
+        let has_line_feeds = start.contains(&b'\n');
+        Ok(Some(Rows::new(name, text, separator.unwrap_or(b','), has_line_feeds)))
     }
 }
 
@@ -139,7 +159,7 @@ fn folder_and_name(entry: &str) -> (&str, String) {
 }
 
 /// The names of the columns, as GTFS spells them: `Stop Name` is `stop_name`.
-fn header(cells: &Cells) -> Result<Vec<String>, String> {
+fn header(cells: &StringRecord) -> Result<Vec<String>, String> {
     let columns: Vec<String> = cells.iter().map(|name| name.to_lowercase().replace([' ', '-'], "_")).collect();
     if !columns.iter().any(|name| name.contains('_')) {
         return Err("the first row must name the columns".to_owned());
@@ -153,7 +173,7 @@ fn header(cells: &Cells) -> Result<Vec<String>, String> {
 
 impl Row<'_> {
     fn cell(&self, column: &str) -> Option<&str> {
-        self.columns.iter().position(|name| name == column).map(|index| self.cells.cell(index))
+        self.columns.iter().position(|name| name == column).map(|index| self.cells.get(index).unwrap_or_default())
     }
 
     /// Empty if there is no such column.
@@ -195,7 +215,7 @@ impl Row<'_> {
     }
 
     pub(super) fn error(&self, cause: impl Into<String>) -> FeedError {
-        FeedError { path: self.path.to_owned(), file: self.file, line: Some(self.line), cause: cause.into() }
+        FeedError::at(self.path, self.file, self.line, &cause.into())
     }
 }
 

@@ -15,7 +15,6 @@ const EXAMPLE_BYTES_MAX: usize = 40;
 pub(super) struct Remarks {
     /// Ids of trips.
     pub(super) left_out: BTreeMap<Omission, Vec<String>>,
-    pub(super) windows_1252: Vec<&'static str>,
     /// The feed's last day, if it is later than the last imported one.
     pub(super) calendar_end: Option<Date>,
     cut_texts: BTreeSet<String>,
@@ -64,9 +63,6 @@ impl Remarks {
         if !self.cut_texts.is_empty() {
             let count = counted(self.cut_texts.len(), "long text");
             sentences.push(format!("cut to fit: {count} ({})", examples(&self.cut_texts)));
-        }
-        if !self.windows_1252.is_empty() {
-            sentences.push(format!("not in UTF-8, and read as Windows-1252: {}", self.windows_1252.join(", ")));
         }
         if let Some(end) = self.calendar_end {
             sentences

@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use data_encoding::HEXLOWER;
 use kvarter_api::v1::{AlarmReceiver, AlarmSelection, ListRotasResponse, ListTwinsRequest, StoredRota, TwinFilter};
 use ring::digest::{SHA256, digest};
 use serde::{Deserialize, Serialize};
@@ -131,8 +132,7 @@ impl Team {
 /// Stands for the name of a crew, which may be that of a person. Like `link::is_same_crew`, it ignores case and outer spaces.
 pub fn crew_digest(crew: &str) -> String {
     let hash = digest(&SHA256, crew.trim().to_lowercase().as_bytes());
-    let bytes = hash.as_ref();
-    format!("{:02x}{:02x}{:02x}", bytes[0], bytes[1], bytes[2])
+    HEXLOWER.encode(&hash.as_ref()[..3])
 }
 
 /// Asks for one twin that has all of a selection's `labels`. There is none if the answer has neither a twin nor a next page.

@@ -7,13 +7,13 @@ import { mayRegister } from "../add/place.js";
 import { deviceSettings, settingTitle } from "../device/settings.js";
 
 /**
- * @typedef {{kind: string, district: string, crs: string, decimal: string, sheet: string, uses: Record<string, string>}} Options
+ * @typedef {{kind: string, district: string, crs: string, decimal: string, encoding: string, sheet: string, uses: Record<string, string>}} Options
  *   `uses`: by heading, a field, a property, `LABEL` or `SKIP`. Other columns are recognised by their headings.
  * @typedef {{options: Options, onChange: (changed: Partial<Options>) => void}} Props
  */
 
 /** @type {Options} */
-export const NO_OPTIONS = { kind: "", district: "", crs: "", decimal: "", sheet: "", uses: {} };
+export const NO_OPTIONS = { kind: "", district: "", crs: "", decimal: "", encoding: "", sheet: "", uses: {} };
 
 const SKIP = "-";
 const LABEL = "label:";
@@ -21,12 +21,13 @@ const OTHER = "other";
 const SYSTEMS = { "EPSG:25832": "UTM 32 (EPSG:25832)", "EPSG:25833": "UTM 33 (EPSG:25833)" };
 
 /** As `PreviewList` has them. @param {Options} options */
-export function requestOf({ kind, district, crs, decimal, sheet, uses }) {
+export function requestOf({ kind, district, crs, decimal, encoding, sheet, uses }) {
   const chosen = Object.entries(uses).filter(([, use]) => use);
   return {
     kind,
     district: district && `districts/${district}`,
     crs,
+    encoding: encoding || undefined,
     sheet,
     decimalComma: decimal ? decimal === "comma" : undefined,
     mappings: chosen.filter(([, use]) => use !== SKIP && use !== LABEL).map(([heading, use]) => `${use}=${heading}`),

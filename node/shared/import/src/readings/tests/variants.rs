@@ -106,7 +106,12 @@ impl Layout {
     }
 
     fn read(self, first: Date, variant: &Variant, options: &[&str]) -> Result<Table, String> {
-        table_of(&devices(), variant.saved(&self.rows(first, variant)), &[self.options(), options].concat())
+        let encoding = if matches!(variant.encoding, Encoding::Windows) { "windows-1252" } else { "utf-8" };
+        table_of(
+            &devices(),
+            variant.saved(&self.rows(first, variant)),
+            &[self.options(), options, &["--encoding", encoding]].concat(),
+        )
     }
 }
 
@@ -135,7 +140,7 @@ impl Variant {
             Encoding::Utf8 => text.into_bytes(),
             Encoding::Utf8WithMark => format!("\u{feff}{text}").into_bytes(),
             Encoding::Utf16 => format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
-            Encoding::Windows => encoding_rs::WINDOWS_1252.encode(&text).0.into_owned(),
+            Encoding::Windows => text.chars().map(|character| u8::try_from(character).unwrap()).collect(),
         }
     }
 }

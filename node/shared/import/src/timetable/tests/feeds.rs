@@ -54,7 +54,7 @@ fn files_may_be_saved_as_spreadsheets_save_them() {
         |text| text.replace('\n', "\r").into(),
         |text| text.replace(',', ";").into(),
         |text| text.replace('\n', ",\n\n,,\n").into(),
-        |text| format!("\"{}\"", text.trim().replace(',', "\", \"").replace('\n', "\"\n\"")).into(),
+        |text| format!("\"{}\"", text.trim().replace(',', "\",\"").replace('\n', "\"\n\"")).into(),
         |text| text.replace("monday", "Monday").replace("1,1,1,1,1,0,0", "1.0,1.0,1.0,1.0,1.0,0.0,0.0").into(),
         |text| format!("\u{feff}{text}").encode_utf16().flat_map(u16::to_le_bytes).collect(),
     ];
@@ -66,19 +66,24 @@ fn files_may_be_saved_as_spreadsheets_save_them() {
 }
 
 #[test]
-fn quoted_texts_keep_their_commas_and_windows_1252_is_named() {
+fn quoted_texts_keep_their_commas_and_another_encoding_must_be_named() {
     let feed = directory(&[]);
-    let stops = b"stop_id, stop_name\na, \"Torvet, \"\"nord\"\"\"\nb,S\xf8ndertorv\nc,\"Two\nlines\"\n";
+    let stops = b"stop_id, stop_name\na,\"Torvet, \"\"nord\"\"\"\nb,S\xf8ndertorv\nc,\"Two\nlines\"\n";
     std::fs::write(feed.path().join("stops.txt"), stops).unwrap();
-    let twins = read(feed.path(), &Selection::default(), TODAY).unwrap();
+    let refused = read(feed.path(), &Selection::default(), TODAY).err().unwrap().to_string();
+    assert!(
+        refused.contains("stops.txt, line 3: the text is not UTF-8") && refused.contains("windows-1252"),
+        "{refused}"
+    );
+    let selection = Selection { encoding: "windows-1252".parse().unwrap(), ..Selection::default() };
+    let twins = read(feed.path(), &selection, TODAY).unwrap();
     let names: Vec<_> = twins.stops.iter().map(|stop| &stop.labels["name"]).collect();
     assert_eq!(names, ["Torvet, \"nord\"", "Søndertorv", "Two lines"]);
-    assert_eq!(twins.remarks.sentences(), ["not in UTF-8, and read as Windows-1252: stops.txt"]);
 }
 
 #[test]
 fn routes_are_selected_by_agency_and_type() {
-    let midttrafik = Selection { agency: Some("Midttrafik".to_owned()), route_type: Vec::new() };
+    let midttrafik = Selection { agency: Some("Midttrafik".to_owned()), ..Selection::default() };
     let unnamed = directory(&[("routes.txt", "route_id,route_short_name\nr4,4\n")]);
     assert_is_the_plain_feed(&read(unnamed.path(), &midttrafik, TODAY).unwrap());
     let two = directory(&[
@@ -87,7 +92,7 @@ fn routes_are_selected_by_agency_and_type() {
         ("trips.txt", "route_id,service_id,trip_id\nr4,w,t1\nic,w,t2\n"),
         ("stop_times.txt", &format!("{TIMES}\nt1,7:00:00,,a,1\nt2,broken,,,\nt1,7:10:00,,b,2\n")),
     ]);
-    for selection in [midttrafik, Selection { agency: None, route_type: vec![3, 700] }] {
+    for selection in [midttrafik, Selection { route_type: vec![3, 700], ..Selection::default() }] {
         assert_eq!(texts(&read(two.path(), &selection, TODAY).unwrap(), "line"), ["4"]);
     }
 }
@@ -177,8 +182,8 @@ fn a_broken_feed_is_refused_with_file_line_and_cause() {
         (times("t1,,,b,2"), "line 4: the first and the last stop of a trip need a time"),
         (times("t1,24:00:00,24:00:00,b,1"), "line 4: the trip has this `stop_sequence` twice"),
         (times("t1,24:00:00,24:00:00,b,2,x"), "line 4: 6 cells for 5 columns"),
-        (times("t1,24:00:00,24:00:00,\"b,2"), "line 4: a quote is opened and not closed"),
-        (file("stops.txt", "stop_id,stop_name\na,\"One\nb,\"Two\"\n"), "line 2: a quote is opened and not closed"),
+        (times("t1,24:00:00,24:00:00,\"b,2"), "line 4: a quote is never closed"),
+        (file("stops.txt", "stop_id,stop_name\na,\"One\nb,\"Two\"\n"), "line 2: a quote is never closed"),
         (
             file("stops.txt", "stop_id,stop_lat\na,north\n"),
             "`stop_lat` is `north`, which is not a valid number of degrees",

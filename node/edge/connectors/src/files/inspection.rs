@@ -1,0 +1,69 @@
+//! For `kvarter edge check`: whether the recent files of a folder are in the connector's encoding. It changes nothing.
+
+use std::cmp::Reverse;
+use std::sync::Arc;
+
+use kvarter_conventions::text::Encoding;
+use kvarter_import::sheet::malformed_line;
+use kvarter_kit::part::{Fault, Inspection};
+
+use super::copy::{FILE_BYTES_MAX, LocalCopy};
+use super::folder::{Folder, FolderEntry};
+use super::names::{DONE, REFUSED, is_ignored};
+
+/// Two weeks of nightly files. A single file may be valid UTF-8 only because it has no letter beyond ASCII.
+const RECENT_FILES: usize = 14;
+
+/// Names the newest file that the connector would refuse for its encoding.
+pub(super) async fn run(folder: &Folder, encoding: Encoding) -> Inspection {
+    let mut inspection = Inspection::default();
+    let mut files = Vec::new();
+    for subfolder in ["", DONE, REFUSED] {
+        // The probe reports a folder that cannot be listed.
+        files.extend(folder.list(subfolder).await.unwrap_or_default());
+    }
+    files.retain(|file| file.is_file && file.bytes <= FILE_BYTES_MAX && !is_ignored(&file.name()));
+    files.sort_by_key(|file| Reverse(file.modified_us));
+    for file in files.iter().take(RECENT_FILES) {
+        let name = file.name();
+        match Box::pin(malformed_line_of(folder, file, encoding)).await {
+            Ok(None) => {}
+            Ok(Some(line)) => {
+                let cause = format!(
+                    "{folder} has recent files that are not {}, such as `{name}` in line {line}: name their encoding; for \
+                     CSV files from Excel, write `encoding = \"windows-1252\"`",
+                    encoding.name()
+                );
+                inspection.faults.push(Fault::new("encoding", cause));
+                break;
+            }
+            Err(error) => inspection.untested.push(format!("the encoding of `{name}`: {error:#}")),
+        }
+    }
+    inspection
+}
+
+async fn malformed_line_of(folder: &Folder, file: &FolderEntry, encoding: Encoding) -> anyhow::Result<Option<u64>> {
+    let copy = Arc::new(tempfile::tempfile()?);
+    let is_readable = folder.download(file, Arc::clone(&copy)).await?;
+    anyhow::ensure!(is_readable, "its permissions do not let this user read it");
+    malformed_line(&LocalCopy(copy).path(), encoding)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_folder_is_named_until_the_encoding_of_its_stored_files_is_set() {
+        let dir = tempfile::tempdir().unwrap();
+        std::fs::create_dir(dir.path().join(DONE)).unwrap();
+        std::fs::write(dir.path().join("letter.pdf"), b"%PDF-1.4\n\xe2\xe3").unwrap();
+        let folder = Folder::Directory(dir.path().to_owned());
+        assert_eq!(run(&folder, Encoding::default()).await.faults, []);
+        std::fs::write(dir.path().join("done/monday.csv"), b"id;vej\n1;M\xf8llestien\n").unwrap();
+        let cause = run(&folder, Encoding::default()).await.faults.remove(0).cause;
+        assert!(cause.contains("`monday.csv` in line 2") && cause.contains("windows-1252"), "{cause}");
+        assert_eq!(run(&folder, "windows-1252".parse().unwrap()).await.faults, []);
+    }
+}
