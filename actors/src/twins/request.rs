@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use kvarter_access::Rights;
 use kvarter_cluster::ShardId;
-use kvarter_model::part;
+use kvarter_model::{DeviceSettings, part};
 
 use crate::message::{self, Consistency, shard_request::Request};
 use crate::version::SAFE_DEFAULTS_VERSION;
@@ -69,7 +69,11 @@ impl Request {
     pub(crate) fn properties(&self) -> Properties {
         use Criticality::{High, Low, Normal, Vital};
         match self {
-            Self::RegisterDevices(_) => RequestKind::Intake.of(Low),
+            Self::RegisterDevices(register) => {
+                let keys = register.devices.iter().flat_map(|device| device.settings.keys());
+                let version = keys.filter_map(|key| DeviceSettings::version_of_key(key)).max();
+                RequestKind::Intake.of(Low).since(version.unwrap_or(0))
+            }
             Self::CheckRegistrations(_) => RequestKind::Count.of(Low),
             Self::DepartDevices(depart) if depart.dry_run => RequestKind::Count.of(Low),
             Self::CheckArrivals(_) => RequestKind::Count.of(Low),

@@ -42,3 +42,21 @@ impl clap::FromArgMatches for SettingOptions {
         Ok(())
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use clap::{Args as _, FromArgMatches as _};
+
+    use super::*;
+
+    #[test]
+    fn each_option_changes_only_its_setting() {
+        for setting in DEVICE_SETTINGS {
+            let command = SettingOptions::augment_args(Command::new("set"));
+            let matches = command.try_get_matches_from(["set", &format!("--{}=auto", setting.option)]).unwrap();
+            let SettingOptions(settings) = SettingOptions::from_arg_matches(&matches).unwrap();
+            let changes: Vec<_> = settings.iter().map(|(changed, value)| (changed.name, value.kind)).collect();
+            assert_eq!(changes, [(setting.name, None)]);
+        }
+    }
+}

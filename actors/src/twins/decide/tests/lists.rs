@@ -7,6 +7,7 @@ use super::authorization::binding;
 use super::moves::{departing, free, relocate};
 use super::*;
 use crate::message::KeptReason;
+use crate::{DEVICE_SETTINGS, DeviceSettings, SettingFormat};
 
 pub(super) fn import_list(id: &str, devices: impl IntoIterator<Item = message::DeviceRegistration>) -> Request {
     let list = Some(message::ListName { id: id.into(), title: "lamps.csv".into() });
@@ -39,11 +40,23 @@ fn described(number: u32, value: u32) -> message::DeviceRegistration {
         title: Some(value.to_string()),
         location: Some(message::Point { latitude_e7: value.cast_signed(), longitude_e7: 10 }),
         labels: [("pole".to_owned(), value.to_string())].into(),
-        expected_interval_s: Some(value * 60),
-        expected_delay_s: Some(value * 3_600),
-        silent_hours: Some(format!("23..{}", value % 20)),
         ..lamp(number, value.into())
     }
+    .with_device_settings(all_settings(value))
+}
+
+/// Every setting of the table, with values that follow from `value`.
+fn all_settings(value: u32) -> DeviceSettings {
+    let mut settings = DeviceSettings::default();
+    for (setting, factor) in DEVICE_SETTINGS.iter().zip(1..) {
+        let given = match setting.format {
+            SettingFormat::Seconds { .. } => ValueRef::Integer((value * factor * 60).into()).to_message(),
+            SettingFormat::Integer { min, max } => ValueRef::Integer(value.clamp(min, max).into()).to_message(),
+            SettingFormat::Hours => ValueRef::Text(&format!("23..{}", value % 20)).to_message(),
+        };
+        settings.set(setting, Some(given));
+    }
+    settings
 }
 
 fn content(shard: &Shard, number: u32) -> (crate::Description, Vec<message::Value>) {
@@ -56,6 +69,7 @@ fn an_undo_restores_each_field_that_nobody_has_changed_since_and_names_the_other
     let mut shard = Shard::with_lamps(4);
     shard.ask(register([described(1, 20)]));
     let before = [content(&shard, 0), content(&shard, 1)];
+    assert_eq!(before[1].0.settings.iter().count(), DEVICE_SETTINGS.len());
     let wrong = import_list("wrong", (0..4).map(|number| described(number, 3)));
     shard.ask(wrong.clone());
     shard.ask(wrong.clone());

@@ -42,3 +42,18 @@ impl Registration {
         Ok(Self { name, kind, location, labels, title, properties, route, settings })
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_map_of_settings_takes_neither_unknown_names_nor_those_with_a_field() {
+        for key in ["colour", "expected_interval"] {
+            let settings = [(key.to_owned(), v1::Value::default())].into();
+            let device = v1::Device { name: DeviceName::in_full("a/meter"), settings, ..v1::Device::default() };
+            let refusal = Registration::from_public(device, "device").err().unwrap();
+            assert_eq!(refusal.to_string(), format!("device.settings: this map has no setting `{key}`"));
+        }
+    }
+}

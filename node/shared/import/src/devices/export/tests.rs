@@ -1,6 +1,7 @@
 //! What is exported is imported unchanged.
 
 use kvarter_api::v1::{DesiredValue, Point, Quality, ReportedAttribute};
+use kvarter_model::{DEVICE_SETTINGS, DeviceSettings, SettingFormat};
 use proptest::prelude::*;
 
 use super::*;
@@ -63,6 +64,27 @@ fn a_row_has_properties_labels_and_reported_values_under_matching_headings() {
     let map: Json = serde_json::from_slice(&exported(&twins, Format::GeoJson)).unwrap();
     assert_eq!(map["features"][0]["geometry"], json!({ "type": "Point", "coordinates": [10.21, 56.15] }));
     assert_eq!(map["features"][0]["properties"]["title"], "=Bøgevej");
+}
+
+#[test]
+fn every_setting_is_exported_and_imported() {
+    let mut settings = DeviceSettings::default();
+    for setting in DEVICE_SETTINGS {
+        let typed = match setting.format {
+            SettingFormat::Seconds { .. } => "90m".to_owned(),
+            SettingFormat::Integer { max, .. } => max.to_string(),
+            SettingFormat::Hours => "17:00..08:00, sun".to_owned(),
+        };
+        settings.set(setting, Some(value::parse_setting(setting, &typed).unwrap()));
+    }
+    let Device { name, kind, .. } = device("bin-1", "waste_container", &[]);
+    let plain = twin(Device { name: name.clone(), kind: kind.clone(), ..Device::default() });
+    let bin = twin(Device { name, kind, ..device_settings::to_public(settings.clone()) });
+    for format in FORMATS {
+        let imported = import(&exported(std::slice::from_ref(&bin), format), "").unwrap().devices.remove(0);
+        assert_eq!(device_settings::from_public(&imported), settings, "{format:?}");
+        assert!(is_unchanged(imported.clone(), &bin) && !is_unchanged(imported, &plain), "{format:?}");
+    }
 }
 
 #[test]
