@@ -35,7 +35,7 @@ pub use kvarter_model::{
     ValueType, YamlError, check_labels, town, version,
 };
 use kvarter_model::{catalog, kind};
-pub use records::operations::check_may_schedule;
+pub use records::rules::check_may_schedule;
 pub use runtime::city::{
     CallContext, City, CityConfig, CityFeed, DeviceActorCounters, FeedBounds, FeedEntry, Forwarding, PeerService,
     StreamDelivery, StreamMailbox, Writes,

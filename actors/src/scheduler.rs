@@ -10,7 +10,7 @@
 //! Start at `planner`, which is pure, and then read [`SchedulerActor`]. Both compute target states rather than events,
 //! and keep only what follows from the records and the time. So a new leader needs nothing but its replica to continue.
 //! Deliberately not here: the calendar ([`kvarter_schedule`]), and the permission to write a schedule
-//! ([`crate::records::operations`]).
+//! ([`crate::records::rules`]).
 
 mod actor;
 mod calls;

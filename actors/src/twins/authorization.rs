@@ -22,7 +22,7 @@ use self::steering::Schedules;
 pub(crate) use self::steering::{check_kind_change, needs_city_schedules};
 use crate::message::{self, Failure, FailureReason, shard_request::Request};
 use crate::records::charging_records::is_card_renewal;
-use crate::records::operations::{RecordWrite, is_of_operations};
+use crate::records::rules::{self, RecordWrite};
 use crate::twins::external_inputs::kinds_seen_by;
 use crate::{Attribute, Catalog, Class, Kind, Priority, ShardState, TwinRef};
 
@@ -126,7 +126,7 @@ impl<'a> Authorization<'a> {
         let twin = self.twin(name, Permission::Configure)?;
         let Some(kind) = self.catalog.kind(twin.kind()) else { return Ok(()) };
         self.check_removal(twin, "retiring")?;
-        self.check_operations(RecordWrite::of_retirement(kind, name, twin))
+        rules::check_rights(&RecordWrite::of_retirement(kind, name, twin), self.rights, self.state)
     }
 
     fn check_patch(self, patch: &message::PatchDesired) -> Result<(), Failure> {
@@ -146,7 +146,7 @@ impl<'a> Authorization<'a> {
         if let Some(property) = names.clone().find(|name| ADDRESS_PROPERTIES.contains(&name.as_str())) {
             self.check_address_property(twin, kind, property)?;
         }
-        self.check_operations(RecordWrite::of_patch(kind, patch, twin))?;
+        rules::check_rights(&RecordWrite::of_patch(kind, patch, twin), self.rights, self.state)?;
         check_personal(self.rights, kind, names, twin.access_target())
     }
 
@@ -182,7 +182,11 @@ impl<'a> Authorization<'a> {
         {
             return Err(forbidden("only an admin of the whole city may change the label `not_personal`"));
         }
-        self.check_operations(RecordWrite::of_registration(kind, device, self.state.device_named(&device.name)))?;
+        rules::check_rights(
+            &RecordWrite::of_registration(kind, device, self.state.device_named(&device.name)),
+            self.rights,
+            self.state,
+        )?;
         let Some(before) = before else { return Ok(()) };
         if !self.rights.allows(Permission::Read, before) {
             return Err(name_unavailable(&device.name));
@@ -203,12 +207,8 @@ impl<'a> Authorization<'a> {
         self.check_gains_nothing(before, target_of(device))
     }
 
-    fn check_operations(self, write: Option<RecordWrite<'_>>) -> Result<(), Failure> {
-        write.map_or(Ok(()), |write| write.check_rights(self.rights, self.state)).map_err(forbidden)
-    }
-
     fn check_is_for_services(self, kind: &str) -> Result<(), Failure> {
-        if self.catalog.kind(kind).is_some_and(|kind| is_of_operations(kind)) {
+        if self.catalog.kind(kind).is_some_and(|kind| rules::needs_rights(kind)) {
             return Err(forbidden(format!("a service cannot write records of the kind `{kind}`")));
         }
         Ok(())

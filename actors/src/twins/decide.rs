@@ -16,6 +16,7 @@ use prost::Message;
 
 use crate::kind::{Class, Kind};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply, shard_request::Request};
+use crate::records::rules::RecordContext;
 use crate::twins::apply::{FACTS_FORMAT, ordinals};
 use crate::twins::authorization::Authorization;
 use crate::twins::state::commands::Moment;
@@ -40,10 +41,8 @@ mod guard;
 mod imports;
 mod joining;
 mod limits;
-mod links;
 mod lists;
 mod orders;
-mod ownership;
 mod personal;
 mod plausibility;
 #[cfg(test)]
@@ -53,12 +52,10 @@ mod programs;
 mod properties;
 mod readings;
 mod receivers;
-mod record_change;
 mod releases;
 mod renames;
 mod retirement;
 mod rivals;
-mod rounds;
 mod schedules;
 mod sensors;
 mod services;
@@ -310,6 +307,11 @@ impl<'a> Decider<'a> {
             Request::EraseValues(request) => Ok(self.erase_values(request)),
             _ => return None,
         })
+    }
+
+    fn records(&self) -> RecordContext<'_> {
+        let Self { catalog, now, confirmed, .. } = *self;
+        RecordContext { catalog, state: &self.scratch, now, confirmed, caller: &self.caller }
     }
 
     fn authorization<'r>(&'r self, rights: &'r Rights) -> Authorization<'r> {

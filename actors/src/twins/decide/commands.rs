@@ -84,7 +84,7 @@ impl Decider<'_> {
             return Err(Failure::new(FailureReason::Limit, text));
         }
         let kind = self.kind_of(device)?;
-        self.check_is_no_order(&kind.name)?;
+        self.records().check_caller(kind)?;
         let arguments = check_command(kind, &order.action, &order.arguments)?;
         let hold_ms = check_hold(kind, &order.action, order.hold_ms, priority.to_message())?;
         check_held(kind, device, &order.action, priority)?;

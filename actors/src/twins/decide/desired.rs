@@ -5,15 +5,14 @@ use kvarter_conventions::{HolderKind, one_of_kind};
 use crate::kind::{Attribute, Class, Kind, Mode, ValueType};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::records::charging_records::is_card_renewal;
-use crate::records::operations::RecordWrite;
+use crate::records::rules::RecordWrite;
 use crate::twins::decide::commands::priority_of;
-use crate::twins::decide::record_change::RecordChange;
 use crate::twins::decide::town_settings::inherited_value;
-use crate::twins::decide::{Decider, Effect, links, receivers};
+use crate::twins::decide::{Decider, Effect, receivers};
 use crate::twins::setting;
 use crate::twins::state::desired_values::{Bound, DesiredValue, Place};
 use crate::{DeviceNumber, Priority, TwinRef};
-use kvarter_control::{Time, Value, playbook};
+use kvarter_control::{Value, playbook};
 
 /// Maximum length of the name that identifies who has set a desired value (its holder). It is limited because twins are
 /// stored in pages of bounded size.
@@ -24,7 +23,7 @@ impl Decider<'_> {
         let device = self.scratch.required(&request.name)?;
         let number = device.number();
         let kind = self.kind_of(device)?;
-        self.check_is_no_order(&kind.name)?;
+        self.records().check_caller(kind)?;
         let stored = receivers::with_address_apart(kind, request);
         let request: &message::PatchDesired = &stored;
         let version = self.version(number);
@@ -38,11 +37,8 @@ impl Decider<'_> {
         }
         let for_us = i64::try_from(request.for_ms.saturating_mul(1_000)).unwrap_or(i64::MAX);
         let until_us = (for_us > 0).then(|| self.now.0.saturating_add(for_us));
-        if let Some(write) = RecordWrite::of_patch(kind, request, device) {
-            write
-                .check_content(self.catalog, &self.scratch, Time(self.now.0).seconds())
-                .map_err(|text| Failure::invalid("set", text))?;
-        }
+        let write = RecordWrite::of_patch(kind, request, device);
+        self.records().check_content(&write).map_err(|text| Failure::invalid("set", text))?;
         let (mut set, mut outranked_by) = (Vec::new(), Vec::<DesiredValue>::new());
         for named in &request.set {
             if let Some(attribute) = self.plain_property(kind, &named.name, priority) {
@@ -83,7 +79,9 @@ impl Decider<'_> {
             }
         }
         let mut ended = self.cleared(device, kind, request, &mut set)?;
-        ended.extend(self.check_record(kind, request, &set, &ended)?);
+        if kind.class == Class::Record {
+            ended.extend(self.records().check_change(&write.changing(&set, &ended, false))?);
+        }
         for named in request.set.iter().filter(|named| named.bound == 0) {
             if let Some(attribute) = kind.attribute_named(&named.name) {
                 self.overrule(number, kind, attribute.number, |other| other >= priority);
@@ -177,33 +175,6 @@ impl Decider<'_> {
             Some(remaining.iter().find(|desired| desired.place() == earlier.place())?.to_message())
         };
         earlier.iter().filter_map(current).collect()
-    }
-
-    /// Checks a change to a record, a twin that holds data such as a report or a ballot box. Some attributes may be
-    /// written only by one component, and links and votes have their own rules. Returns the keys of further desired
-    /// values that end with the change.
-    fn check_record(
-        &self,
-        kind: &Kind,
-        request: &message::PatchDesired,
-        set: &[DesiredValue],
-        ended: &[Place],
-    ) -> Result<Vec<Place>, Failure> {
-        if kind.class != Class::Record {
-            return Ok(Vec::new());
-        }
-        let change = RecordChange {
-            kind,
-            name: &request.name,
-            known: self.scratch.device_named(&request.name),
-            set,
-            ended,
-            is_redescribed: false,
-            is_of_portal: request.is_of_portal,
-        };
-        self.check_owner_of_patch(&change, request).map_err(|text| Failure::invalid("set", text))?;
-        links::check_patch(&change)?;
-        self.check_voting(&change)
     }
 
     /// Ends a desired value that has expired, and sets its successor if it has one.

@@ -1,7 +1,6 @@
 //! Registers, retires and counts twins: those of devices, and records, which have no device (such as alarms).
 
 use kvarter_access::{ORDER_KIND, Rights};
-use kvarter_control::Time;
 use kvarter_control::message::value::Kind as Content;
 use kvarter_conventions::time::{DAY_US, to_micros};
 use kvarter_conventions::{DeviceName, KNOWN_AS_LABEL, district_of_short};
@@ -11,11 +10,10 @@ use kvarter_schedule::SilentHours;
 use crate::kind::{Class, Kind};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::records::charging_records::{Usage, is_session};
-use crate::records::operations::RecordWrite;
+use crate::records::rules::RecordWrite;
 use crate::twins::authorization::changed_address_property;
-use crate::twins::decide::record_change::RecordChange;
 use crate::twins::decide::retirement::LastOrders;
-use crate::twins::decide::{Decider, Effect, links, sensors};
+use crate::twins::decide::{Decider, Effect, sensors};
 use crate::twins::setting;
 use crate::twins::state::CommandState;
 use crate::{Description, DeviceNumber, TwinRef};
@@ -194,14 +192,13 @@ impl Decider<'_> {
                 device.kind
             ));
         }
-        self.check_is_no_order(&kind.name).map_err(|failure| failure.message)?;
+        self.records().check_caller(kind).map_err(|failure| failure.message)?;
         // If an order (a command to many devices) is started again, its record must not be reset.
         if kind.name == ORDER_KIND && known.is_some() {
             return Ok(UNCHANGED);
         }
-        if let Some(write) = RecordWrite::of_registration(kind, device, known) {
-            write.check_content(self.catalog, &self.scratch, Time(self.now.0).seconds())?;
-        }
+        let write = RecordWrite::of_registration(kind, device, known);
+        self.records().check_content(&write)?;
         let mut description = device.description();
         let has_copied_labels = kvarter_access::is_about_devices(&kind.name);
         let label_limits = if has_copied_labels { LabelLimits::COPIED } else { LabelLimits::CHOSEN };
@@ -221,18 +218,8 @@ impl Decider<'_> {
         if is_described && changes.is_empty() {
             return Ok(UNCHANGED);
         }
-        let change = RecordChange {
-            kind,
-            name: &device.name,
-            known,
-            set: &changes.set,
-            ended: &changes.ended,
-            is_redescribed: !is_described,
-            is_of_portal: false,
-        };
-        self.check_owner_of_registration(&change, device)?;
-        links::check_stays_revoked(&change).map_err(|failure| failure.message)?;
-        let also_ended = self.check_voting(&change).map_err(|failure| failure.message)?;
+        let write = write.changing(&changes.set, &changes.ended, !is_described);
+        let also_ended = self.records().check_change(&write).map_err(|failure| failure.message)?;
         changes.ended.extend(also_ended);
         let is_new = known.is_none();
         let earlier_labels = known.map(|known| known.description().labels).unwrap_or_default();
@@ -287,9 +274,7 @@ impl Decider<'_> {
 
     pub(super) fn retire_device(&mut self, request: &message::RetireDevice) -> Result<Reply, Failure> {
         let twin = self.scratch.required(&request.name)?;
-        self.check_is_no_order(twin.kind())?;
-        self.check_voting_retirement(twin)?;
-        self.check_is_no_trial(twin)?;
+        self.records().check_retirement(twin)?;
         // Refuse to retire a device that is out of service with a desired value pinned for the repair. Retiring it
         // would make its connector drop that value and return the device to local control.
         if twin.desired_values().iter().any(crate::DesiredValue::is_kept) {

@@ -6,13 +6,11 @@
 
 use std::sync::Arc;
 
-use kvarter_access::ORDER_KIND;
 use kvarter_conventions::Holder;
 use kvarter_conventions::time::{MINUTE_US, SECOND_US};
 
 use crate::kind::Kind;
 use crate::message::{self, Failure, shard_reply::Reply};
-use crate::twins::authorization::forbidden;
 use crate::twins::decide::Decider;
 use crate::twins::decide::commands::sets;
 use crate::twins::state::desired_values::DesiredValue;
@@ -28,16 +26,6 @@ const UNDO_DEPTH_MAX: usize = 4;
 const RETURN_US: i64 = MINUTE_US;
 
 impl Decider<'_> {
-    /// Fails with `FORBIDDEN` if anyone but the cluster writes the record of an order (a command to many devices),
-    /// because that record states with whose permissions the order acts.
-    pub(super) fn check_is_no_order(&self, kind: &str) -> Result<(), Failure> {
-        if kind != ORDER_KIND || self.caller.is_empty() {
-            return Ok(());
-        }
-        let text = "only the cluster writes the record of an order: start, halt or undo it with `kvarter order`";
-        Err(forbidden(text))
-    }
-
     /// The values that the device reports now for the attributes that `action` sets, so that an undo can return to
     /// them.
     pub(super) fn undoable(&self, number: DeviceNumber, kind: &Kind, action: &str) -> message::Undoable {

@@ -11,10 +11,11 @@ use crate::catalog::is_built_in_service;
 use crate::kind::{ADVICE_NUMBER, Attribute, Class, Kind, Mode};
 use crate::message::{self, Failure, FailureReason, fact, shard_reply::Reply};
 use crate::migration::{first_release, safe_defaults};
+use crate::records::rules;
 use crate::twins::decide::commands::Issuer;
 use crate::twins::decide::desired::accept_desired;
 use crate::twins::decide::doubts::Verdicts;
-use crate::twins::decide::{Decider, links, programs, trials};
+use crate::twins::decide::{Decider, programs, trials};
 use crate::twins::doubts::Trust;
 use crate::twins::external_inputs::{Guard, check_withdrawal};
 use crate::twins::setting;
@@ -220,7 +221,7 @@ impl Decider<'_> {
                 continue;
             };
             let kind = self.kind_of(device)?;
-            self.check_may_derive(step, kind)?;
+            rules::check_may_derive(step, kind)?;
             if kind.is_trial() {
                 reported.extend(trials::reported(step, device, kind, &about.figures)?);
                 continue;
@@ -372,7 +373,7 @@ impl Decider<'_> {
         limit: u32,
     ) -> Result<u32, String> {
         let kind = self.catalog.current(&record.kind).filter(|kind| kind.class == Class::Record);
-        links::check_is_for_services(kind.ok_or_else(|| format!("`{}` is not a record kind", record.kind))?)?;
+        rules::check_is_for_services(kind.ok_or_else(|| format!("`{}` is not a record kind", record.kind))?)?;
         if district_of_short(&record.name) != district_of_short(service) {
             return Err(format!("`{}` is not in the service's district", record.name));
         }

@@ -1,5 +1,5 @@
 //! Stores the progress and the result of a trial, an experiment that measures what a service saves, and finishes the
-//! trial. `operations/trial.rs` checks what people may write.
+//! trial. `records/rules/trial.rs` checks what people may write.
 
 use kvarter_control::Value;
 use kvarter_control::kinds::trial::{RESULT, STATUS, Status};
@@ -43,16 +43,6 @@ impl Decider<'_> {
                 self.change_desired(*number, &[finished], &[]);
             }
         }
-    }
-
-    /// Refuses to retire a trial, so that nobody can delete an unwelcome result.
-    pub(super) fn check_is_no_trial(&self, twin: TwinRef<'_>) -> Result<(), Failure> {
-        if self.is_trial(twin) {
-            let text =
-                format!("`{}` is a trial, and is kept for ten years: end it with `kvarter trial stop`", twin.name());
-            return Err(Failure::invalid("name", text));
-        }
-        Ok(())
     }
 
     pub(super) fn is_trial(&self, twin: TwinRef<'_>) -> bool {

@@ -22,7 +22,7 @@ fn playbook(document: &str) -> Request {
 fn an_invalid_playbook_is_refused_with_the_location_and_cause_of_the_error() {
     let mut shard = Shard::new();
     for document in kvarter_services::EXAMPLE_PLAYBOOKS {
-        crate::records::operations::read_playbook(document, &shard.catalog).unwrap();
+        crate::records::rules::read_playbook(document, &shard.catalog).unwrap();
     }
     for (right, wrong, error) in [
         ("signs", "sings", "line 3: there is no field `sings`"),

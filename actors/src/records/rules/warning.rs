@@ -2,10 +2,10 @@
 //! cannot express.
 
 use kvarter_control::playbook::is_cap_token;
-use kvarter_control::{Value, ValueRef};
+use kvarter_control::{Time, Value, ValueRef};
 use kvarter_conventions::time::as_f64::DAY_S;
 
-use super::{RecordWrite, require};
+use super::{RecordContext, RecordWrite, require};
 
 const REQUIRED: [&str; 11] = [
     "messageType",
@@ -26,11 +26,12 @@ const CLOCK_ERROR_S: f64 = 300.0;
 const VALID_DAYS: f64 = 30.0;
 
 /// Checks a write to a warning. A warning is registered with all its content, and the only later change is its expiry.
-pub(super) fn check(write: &RecordWrite<'_>, now_s: f64) -> Result<(), String> {
+pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(), String> {
+    let now_s = Time(ctx.now.0).seconds();
     if write.known.is_some() {
-        let is_same = |(name, value): (&&str, &Option<ValueRef<'_>>)| write.stored(name).map(Value::as_ref) == *value;
-        let is_repeat = write.patch.is_none() && write.values.iter().all(is_same);
-        let is_expiry = write.values.len() == 1 && write.text("status") == "expired";
+        let is_same = |(name, value): (&str, Option<ValueRef<'_>>)| write.stored(name).map(Value::as_ref) == value;
+        let is_repeat = write.patch.is_none() && write.values().all(is_same);
+        let is_expiry = write.values().count() == 1 && write.text("status") == "expired";
         return require(is_repeat || is_expiry, "this warning is already released: update or cancel it");
     }
     if let Some(missing) = REQUIRED.iter().find(|name| write.text(name).trim().is_empty()) {

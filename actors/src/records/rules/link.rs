@@ -6,38 +6,33 @@
 use kvarter_control::AttributeKey;
 use kvarter_control::kinds::link;
 
+use super::{RecordContext, RecordWrite};
 use crate::Kind;
 use crate::message::Failure;
 use crate::twins::authorization::forbidden;
-use crate::twins::decide::record_change::RecordChange;
+use crate::twins::state::desired_values::Place;
 
-const AUTHOR: AttributeKey = link::AUTHOR_IDENTITY.key;
+pub(super) const AUTHOR: AttributeKey = link::AUTHOR_IDENTITY.key;
 
 /// The attributes that define who can use an access link for a driver or crew, for what, and for how long.
 const CONTENT: [AttributeKey; 6] =
     [link::DIGEST.key, link::VEHICLE.key, link::CREW.key, link::EXPIRES_AT.key, link::AUTHOR.key, AUTHOR];
 
-/// Refuses a registration or a patch that would reactivate a revoked access link.
-pub(super) fn check_stays_revoked(change: &RecordChange<'_>) -> Result<(), Failure> {
-    let status = link::STATUS.key;
-    if change.kind.has(AUTHOR) && change.text_before(status) == "revoked" && change.text_after(status) != "revoked" {
-        return Err(forbidden(format!("`{}` is revoked: make a new link", change.name)));
-    }
-    Ok(())
-}
-
-/// Refuses a patch that changes who can use an access link, for what, or for how long. A patch does not record a new
-/// author, so its caller could act under the original author's name.
-pub(super) fn check_patch(change: &RecordChange<'_>) -> Result<(), Failure> {
-    if change.kind.has(AUTHOR)
+/// Refuses to reactivate a revoked link, and refuses a patch that changes who can use a link, for what, or for how long.
+/// A patch does not record a new author, so its caller could act under the original author's name.
+pub(super) fn check(change: &RecordWrite<'_>, _: RecordContext<'_>) -> Result<Vec<Place>, Failure> {
+    if change.patch.is_some()
         && let Some(attribute) = change.first_of(&CONTENT)
     {
         return Err(forbidden(format!("`{attribute}` of a link cannot be changed: revoke it, and make a new one")));
     }
-    check_stays_revoked(change)
+    if change.text_before(link::STATUS.key) == "revoked" && change.text_after(link::STATUS.key) != "revoked" {
+        return Err(forbidden(format!("`{}` is revoked: make a new link", change.name)));
+    }
+    Ok(Vec::new())
 }
 
 /// Fails if a service tries to create an access link, because no author would be recorded for the link.
-pub(super) fn check_is_for_services(kind: &Kind) -> Result<(), String> {
+pub(crate) fn check_is_for_services(kind: &Kind) -> Result<(), String> {
     if kind.has(AUTHOR) { Err("a service cannot make links".to_owned()) } else { Ok(()) }
 }

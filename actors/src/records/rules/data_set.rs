@@ -7,20 +7,17 @@ use kvarter_control::kinds::data_set::{
 };
 use kvarter_control::{Attribute, Text, Type, Value, kinds};
 
-use super::{RecordWrite, require};
-use crate::{Catalog, Priority};
+use super::{RecordContext, RecordWrite, require};
+use crate::Catalog;
 
 pub(super) fn check_rights(rights: &Rights) -> Result<(), String> {
     let text = "to publish or withdraw open data, you need the role engineer or admin for the whole city";
     require(rights.allows_everywhere(Permission::Configure), text)
 }
 
-pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
+pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(), String> {
     require(write.name.starts_with("city/data-"), "the name of a data set is `city/data-ID`")?;
-    // Other priorities and time-limited values are refused, since they would let another value take effect later
-    // without this check.
-    let is_plain = write.patch.is_none_or(|it| it.priority == Priority::Operator.to_message() && it.for_ms == 0);
-    require(is_plain, "a data set is written with the priority `operator`, and without a hold time")?;
+    write.check_is_lasting("a data set")?;
     let sets_derived = [FRESH.key, UPDATED_AT.key, COUNTS.key].iter().any(|key| write.value(key.name).is_some());
     require(!sets_derived, "only the service `open_data` sets `fresh`, `updatedAt` and `counts`")?;
     let old_kind = write.stored(PUBLISHED_KIND.key.name).and_then(Value::text);
@@ -33,7 +30,7 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
     if resulting(write, STATUS) != Some(Status::Published) {
         return Ok(());
     }
-    check_selection(write, catalog)?;
+    check_selection(write, ctx.catalog)?;
     require(!text(write, PUBLISHER).trim().is_empty(), "a data set needs a `publisher`")?;
     require(resulting(write, THEME).is_some(), "a data set needs a `theme`")?;
     let licence = text(write, LICENCE);
@@ -47,7 +44,7 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
 fn check_selection(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
     let name = text(write, PUBLISHED_KIND);
     let kind = catalog.kind(name).ok_or_else(|| format!("there is no kind `{name}`: see `kvarter kind list`"))?;
-    let kind = kind.as_published(write.labels);
+    let kind = kind.as_published(write.labels());
     let content = kind.open_content()?;
     let attributes = text(write, PUBLISHED_ATTRIBUTES);
     if content == Content::Values || attributes != kind.counted {
@@ -71,8 +68,7 @@ fn check_selection(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), Str
 
 /// Returns the value that `attribute` will have after the write.
 fn resulting<'a, T: Type>(write: &RecordWrite<'a>, attribute: Attribute<kinds::DataSet, T>) -> Option<T::Value<'a>> {
-    let name = attribute.key.name;
-    T::read(write.values.get(name).copied().unwrap_or_else(|| write.stored(name).map(Value::as_ref))?)
+    T::read(write.resulting(attribute.key.name)?)
 }
 
 fn text<'a>(write: &RecordWrite<'a>, attribute: Attribute<kinds::DataSet, Text>) -> &'a str {

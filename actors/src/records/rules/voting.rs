@@ -9,18 +9,18 @@ use kvarter_conventions::citizens::CANCELLED_ROUND_KEPT_S;
 use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::HOUR_S;
 
+use super::write::stored;
+use super::{RecordContext, RecordWrite};
 use crate::message::{self, Failure};
 use crate::twins::authorization::forbidden;
-use crate::twins::decide::Decider;
-use crate::twins::decide::record_change::{RecordChange, stored};
 use crate::twins::state::desired_values::{Bound, DesiredValue, Place};
 use crate::{Kind, Priority, TwinRef, TwinValue};
 
 /// Attributes that identify the built-in kinds for voting rounds, ballot boxes and ideas. An older custom kind may have
 /// the same name as one of these kinds, but lacks the attribute.
-const ROUND: AttributeKey = idea_round::BALLOT_KEY.key;
-const BOX: AttributeKey = ballot_box::ENVELOPES.key;
-const IDEA: AttributeKey = idea::SUPPORTER_KEYS.key;
+pub(super) const ROUND: AttributeKey = idea_round::BALLOT_KEY.key;
+pub(super) const BOX: AttributeKey = ballot_box::ENVELOPES.key;
+pub(super) const IDEA: AttributeKey = idea::SUPPORTER_KEYS.key;
 
 const STATUS: AttributeKey = idea_round::STATUS.key;
 const CODE_KEY: AttributeKey = idea_round::CODE_KEY.key;
@@ -48,61 +48,58 @@ const SERVICE: &str = "city/ideas";
 /// cluster's clocks have confirmed.
 const CANCELLATION_TOLERANCE_S: f64 = HOUR_S;
 
-impl Decider<'_> {
-    /// Checks a change of a voting round, a ballot box or a citizen's idea. Returns the slots of any other desired
-    /// values that the caller must end together with the change.
-    pub(super) fn check_voting(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
-        if change.kind.has(ROUND) {
-            check_is_plain(change)?;
-            check_not_counted(change)?;
-            check_values(change)?;
-            self.check_has_ended(change)?;
-            self.check_cancellation_time(change)?;
-            return self.check_status(change);
-        }
-        if change.kind.has(BOX) {
-            check_is_plain(change)?;
-            self.check_box(change)?;
-        }
-        if change.kind.has(IDEA)
-            && change.setting(idea::STATUS.key, "funded").is_some_and(|status| !status.holder.is_named(SERVICE))
-        {
-            return Err(forbidden(format!("only the count of a round funds `{}`", change.name)));
-        }
-        Ok(Vec::new())
-    }
+pub(super) fn check_round(change: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<Vec<Place>, Failure> {
+    check_is_plain(change)?;
+    check_not_counted(change)?;
+    check_values(change)?;
+    ctx.check_has_ended(change)?;
+    ctx.check_cancellation_time(change)?;
+    ctx.check_status(change)
+}
 
-    /// Refuses to retire a voting round or a ballot box that is still needed. Otherwise somebody could bypass the rules
-    /// for a round's status by retiring the round and registering it again with any content.
-    pub(super) fn check_voting_retirement(&self, record: TwinRef<'_>) -> Result<(), Failure> {
-        let Some(kind) = self.catalog.kind(record.kind()) else { return Ok(()) };
-        let name = record.name();
-        if kind.has(ROUND) {
-            if text(kind, record, STATUS) == "counted" {
-                return Err(forbidden(format!("`{name}` is counted, and nobody can retire it")));
-            }
-            if stored(kind, record, idea_round::BALLOT_KEY.key).is_some() && self.can_be_counted(name) {
-                return Err(forbidden(format!("`{name}` may have ballots: cancel it, and it is retired by itself")));
-            }
-        }
-        if kind.has(BOX) {
-            self.check_needs_no_ballots(text(kind, record, ballot_box::ROUND.key))?;
-        }
-        Ok(())
-    }
+pub(super) fn check_ballot_box(change: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<Vec<Place>, Failure> {
+    check_is_plain(change)?;
+    ctx.check_box(change)?;
+    Ok(Vec::new())
+}
 
-    /// Allows only the `ideas` service to compute the ballot of a voting round. A step that forwards a service's output
-    /// from another shard is also allowed, because only built-in services send those.
-    pub(super) fn check_may_derive(&self, step: &message::StepService, kind: &Kind) -> Result<(), Failure> {
-        if kind.has(ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
-            return Err(forbidden("only the service `ideas` derives the ballot of a round"));
-        }
-        Ok(())
+pub(super) fn check_idea(change: &RecordWrite<'_>, _: RecordContext<'_>) -> Result<Vec<Place>, Failure> {
+    if change.setting(idea::STATUS.key, "funded").is_some_and(|status| !status.holder.is_named(SERVICE)) {
+        return Err(forbidden(format!("only the count of a round funds `{}`", change.name)));
     }
+    Ok(Vec::new())
+}
 
+/// Refuses to retire a round that is still needed. Otherwise somebody could bypass the rules for its status by retiring
+/// it and registering it again with any content.
+pub(super) fn check_round_retirement(kind: &Kind, round: TwinRef<'_>, ctx: RecordContext<'_>) -> Result<(), Failure> {
+    let name = round.name();
+    if text(kind, round, STATUS) == "counted" {
+        return Err(forbidden(format!("`{name}` is counted, and nobody can retire it")));
+    }
+    if stored(kind, round, idea_round::BALLOT_KEY.key).is_some() && ctx.can_be_counted(name) {
+        return Err(forbidden(format!("`{name}` may have ballots: cancel it, and it is retired by itself")));
+    }
+    Ok(())
+}
+
+pub(super) fn check_box_retirement(kind: &Kind, record: TwinRef<'_>, ctx: RecordContext<'_>) -> Result<(), Failure> {
+    ctx.check_needs_no_ballots(text(kind, record, ballot_box::ROUND.key))
+}
+
+/// Allows only the `ideas` service to compute the ballot of a voting round. A step that forwards a service's output
+/// from another shard is also allowed, because only built-in services send those.
+pub(crate) fn check_may_derive(step: &message::StepService, kind: &Kind) -> Result<(), Failure> {
+    if kind.has(ROUND) && step.kind != Ideas::NAME && !step.is_delivery {
+        return Err(forbidden("only the service `ideas` derives the ballot of a round"));
+    }
+    Ok(())
+}
+
+impl RecordContext<'_> {
     /// Checks a change of a voting round's status. If the change revives a cancelled round, returns the slots of its
     /// `cancelledAt` values. The caller ends those, so that a later cancellation again keeps the ballots for 30 days.
-    fn check_status(&self, change: &RecordChange<'_>) -> Result<Vec<Place>, Failure> {
+    fn check_status(&self, change: &RecordWrite<'_>) -> Result<Vec<Place>, Failure> {
         let name = change.name;
         let after = change.text_after(STATUS);
         let after = or_planned(&after);
@@ -136,7 +133,7 @@ impl Decider<'_> {
     /// Refuses to start counting the votes of an open round before its closing time. Voting portals of earlier releases
     /// rely on their own clocks, but they set `sealedAt` before they touch the round's ballot boxes or key, so checking
     /// that write is enough.
-    fn check_has_ended(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
+    fn check_has_ended(&self, change: &RecordWrite<'_>) -> Result<(), Failure> {
         let is_open = change.text_before(STATUS) == "open" && change.before(SEALED_AT).is_none();
         let begins_count = change.first_of(&[SEALED_AT]).is_some() || change.setting(STATUS, "counted").is_some();
         let end_s = change.before(idea_round::CLOSES_AT.key).and_then(|end| end.as_ref().number());
@@ -151,7 +148,7 @@ impl Decider<'_> {
 
     /// Checks that `cancelledAt` is close to the time that the cluster's clocks have confirmed. An earlier time would
     /// shorten the 30 days for which the ballots are kept.
-    fn check_cancellation_time(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
+    fn check_cancellation_time(&self, change: &RecordWrite<'_>) -> Result<(), Failure> {
         let number = change.kind.attribute_named(CANCELLED_AT.name).map(|attribute| attribute.number);
         let written = change.new_values().find(|desired| Some(desired.attribute) == number);
         let at_s = written.and_then(|desired| desired.value.as_ref().number());
@@ -166,10 +163,10 @@ impl Decider<'_> {
 
     /// Checks a change of a ballot box. Only the citizens' web portal may write ballots into a box. Staff, who generate
     /// the voting codes, may create boxes and add to a box's list of voters.
-    fn check_box(&self, change: &RecordChange<'_>) -> Result<(), Failure> {
+    fn check_box(&self, change: &RecordWrite<'_>) -> Result<(), Failure> {
         let name = change.name;
         let round = change.text_before(ballot_box::ROUND.key);
-        if change.is_of_portal {
+        if change.is_of_portal() {
             let is_emptied = change.text_after(ballot_box::ENVELOPES.key).is_empty()
                 || change.text_after(ballot_box::STATUS.key) == "emptied";
             let has_ballots = change.before(ballot_box::ENVELOPES.key).is_some();
@@ -205,7 +202,7 @@ impl Decider<'_> {
     /// Whether the votes of a round can still be counted: the round exists, is not counted yet, and was not cancelled
     /// more than 30 days ago.
     fn can_be_counted(&self, round: &str) -> bool {
-        let Some(round) = self.scratch.device_named(round) else { return false };
+        let Some(round) = self.state.device_named(round) else { return false };
         let Some(kind) = self.catalog.kind(round.kind()).filter(|kind| kind.has(ROUND)) else { return false };
         match (text(kind, round, STATUS), stored(kind, round, CANCELLED_AT).map(TwinValue::as_ref)) {
             ("counted", _) => false,
@@ -220,7 +217,7 @@ impl Decider<'_> {
 /// Allows a voting record to get only exact desired values (no bounds) that never expire, at operator or default
 /// priority. An expiring value would later change the record without a check, and a higher priority would override what
 /// the voting portal writes.
-fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
+fn check_is_plain(change: &RecordWrite<'_>) -> Result<(), Failure> {
     let is_plain = |desired: &DesiredValue| {
         matches!(desired.priority, Priority::Operator | Priority::Default)
             && desired.until_us.is_none()
@@ -235,12 +232,12 @@ fn check_is_plain(change: &RecordChange<'_>) -> Result<(), Failure> {
     )))
 }
 
-fn check_not_counted(change: &RecordChange<'_>) -> Result<(), Failure> {
+fn check_not_counted(change: &RecordWrite<'_>) -> Result<(), Failure> {
     let has_result = [SEALED_AT, idea_round::VOTERS.key].iter().all(|key| change.before(*key).is_some());
     // A counted voting round is read-only, except that the voting portal may still write a missing result. Earlier
     // releases let staff set the status `counted` before the votes were counted.
-    let is_counted = change.text_before(STATUS) == "counted" && (has_result || !change.is_of_portal);
-    let is_cleaning = change.is_of_portal && change.text_after(CODE_KEY).is_empty();
+    let is_counted = change.text_before(STATUS) == "counted" && (has_result || !change.is_of_portal());
+    let is_cleaning = change.is_of_portal() && change.text_after(CODE_KEY).is_empty();
     let is_changed = change.attributes().any(|attribute| !is_cleaning || attribute.name != CODE_KEY.name);
     if is_counted && (is_changed || change.is_redescribed) {
         return Err(forbidden(format!("`{}` is counted, and nobody can change it", change.name)));
@@ -248,7 +245,7 @@ fn check_not_counted(change: &RecordChange<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-fn check_values(change: &RecordChange<'_>) -> Result<(), Failure> {
+fn check_values(change: &RecordWrite<'_>) -> Result<(), Failure> {
     let name = change.name;
     if let Some(attribute) = change.first_of(&[idea_round::BALLOT.key, idea_round::BALLOT_BUDGET.key]) {
         return Err(forbidden(format!("the service `ideas` derives `{attribute}` when `{name}` opens")));
@@ -258,7 +255,7 @@ fn check_values(change: &RecordChange<'_>) -> Result<(), Failure> {
     {
         return Err(forbidden(format!("`{attribute}` was fixed when `{name}` opened: cancel it, and create another")));
     }
-    if change.is_of_portal {
+    if change.is_of_portal() {
         return Ok(());
     }
     if let Some(attribute) = change.first_of(&PORTALS_OF_ROUND) {

@@ -7,23 +7,17 @@ use kvarter_control::{Mode, Value};
 use kvarter_conventions::last_part;
 use kvarter_trial::{Counter, METERS_MAX, TrialPlan, record_name, service_of};
 
-use super::RecordWrite;
+use super::{RecordContext, RecordWrite};
+use crate::message::Failure;
 use crate::records::trials;
 use crate::twins::setting;
-use crate::{Catalog, Priority, ShardState};
+use crate::{Catalog, ShardState, TwinRef};
 
-pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog, state: &ShardState) -> Result<(), String> {
-    // Other priorities and time-limited values are refused, since they would let another value come into force later.
-    if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
-        return Err("a trial is written with the priority `operator`, and without a hold time".to_owned());
-    }
-    let is_derived = |name: &str| write.kind.attribute_named(name).is_some_and(|attribute| attribute.derived);
-    if let Some(name) = write.values.keys().find(|name| is_derived(name)) {
-        return Err(format!("only the cluster writes `{name}` of a trial"));
-    }
-    let Some(record) = write.known else { return check_start(write, catalog, state) };
-    let changes =
-        |name: &str| write.values.contains_key(name) && write.value(name) != write.stored(name).map(Value::as_ref);
+pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(), String> {
+    write.check_is_lasting("a trial")?;
+    write.check_writes_nothing_derived("a trial")?;
+    let Some(record) = write.known else { return check_start(write, ctx.catalog, ctx.state) };
+    let changes = |name: &str| write.resulting(name) != write.stored(name).map(Value::as_ref);
     if changes(PLAN.key.name) {
         return Err(format!("the plan of `{}` is fixed: stop the trial, and start another one", write.name));
     }
@@ -107,4 +101,10 @@ pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &Sha
         Some(counter) => Err(format!("you lack the permission `read` for meters of the kind `{}`", counter.kind)),
         None => Ok(()),
     }
+}
+
+/// Nobody may delete an unwelcome result.
+pub(super) fn refusal_to_retire(trial: TwinRef<'_>) -> Failure {
+    let text = format!("`{}` is a trial, and is kept for ten years: end it with `kvarter trial stop`", trial.name());
+    Failure::invalid("name", text)
 }

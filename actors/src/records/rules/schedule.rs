@@ -8,27 +8,19 @@ use kvarter_conventions::district_of_short;
 use kvarter_schedule::condition::Condition;
 use kvarter_schedule::{Document, Schedule};
 
-use super::RecordWrite;
-use crate::{CITY, Catalog, Priority, ShardState};
+use super::{RecordContext, RecordWrite};
+use crate::{CITY, ShardState};
 
-pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), String> {
-    // Only one priority is allowed, since a schedule definition that is stored at another priority could escape the
-    // check of the caller's rights.
-    if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message() || patch.for_ms > 0) {
-        return Err("a schedule is written with the priority `operator`, and without a hold time".to_owned());
-    }
-    let is_derived = |name: &str| write.kind.attribute_named(name).is_some_and(|attribute| attribute.derived);
-    if let Some(name) = write.values.keys().find(|name| is_derived(name)) {
-        return Err(format!("only the cluster writes `{name}` of a schedule"));
-    }
+pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(), String> {
+    write.check_is_lasting("a schedule")?;
+    write.check_writes_nothing_derived("a schedule")?;
     for name in [STATUS.key.name, DOCUMENT.key.name] {
-        let is_kept = !write.values.contains_key(name) && write.stored(name).is_some();
-        if !is_kept && write.value(name).is_none() {
+        if write.resulting(name).is_none() {
             return Err(format!("a schedule needs its `{name}`: see `kvarter schedule --help`"));
         }
     }
     if write.value(DOCUMENT.key.name).is_some() {
-        Schedule::read(write.name, write.text(DOCUMENT.key.name), catalog)?;
+        Schedule::read(write.name, write.text(DOCUMENT.key.name), ctx.catalog)?;
     }
     Ok(())
 }
@@ -36,6 +28,8 @@ pub(super) fn check(write: &RecordWrite<'_>, catalog: &Catalog) -> Result<(), St
 /// Checks the caller's rights for both the stored and the new definition (document) of a schedule. A document that
 /// cannot be parsed is skipped, since it steers nothing and [`check`] refuses it.
 pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &ShardState) -> Result<(), String> {
+    // A schedule does not keep to the limits of the role `vendor`.
+    let rights = &rights.without_vendor();
     let stored = write.stored(DOCUMENT.key.name).and_then(Value::text).and_then(|text| Document::parse(text).ok());
     let written = Document::parse(write.text(DOCUMENT.key.name)).ok();
     for document in stored.iter().chain(&written) {

@@ -1,22 +1,60 @@
 //! Validates a playbook, the document that defines the triggers of an incident and the steps to take, against the
-//! catalog of device kinds.
+//! catalog of device kinds, and checks that its author may do what its steps do.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;
 
+use kvarter_access::{Permission, Rights};
 use kvarter_control::kinds::{self, SOURCES, incident, incident_step, warning};
 use kvarter_control::playbook::{ANY_ALARM, DraftWarning, Playbook, Setting, Sign, Step, Words};
-use kvarter_control::{AttributeKey, Class, Kind as _, ValueRef};
+use kvarter_control::{AttributeKey, Class, Kind as _, Value, ValueRef};
 use kvarter_model::parse_playbook;
 
-use super::require;
-use crate::{Attribute, Catalog, Kind};
+use super::{RecordContext, RecordWrite, require};
+use crate::{Attribute, Catalog, Kind, Priority, ShardState};
 
 const STEPS_MAX: usize = 30;
 const MESSAGE_BYTES_MAX: usize = 800;
 
 /// The built-in kinds that a playbook may control without a person's approval. The other kinds affect people directly.
 const UNATTENDED: [&str; 3] = [kinds::Basin::NAME, kinds::Battery::NAME, kinds::Pump::NAME];
+
+pub(super) const DOCUMENT: AttributeKey = kinds::playbook::DOCUMENT.key;
+
+pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(), String> {
+    // Allow a playbook's document at only one priority. Otherwise a second document could wait at a lower priority,
+    // escape the permission check, and come into force later.
+    if write.patch.is_some_and(|patch| patch.priority != Priority::Operator.to_message()) {
+        return Err("a playbook is written with the priority `operator`".to_owned());
+    }
+    if write.value(DOCUMENT.name).is_some() {
+        let record = Playbook::record(&read_playbook(write.text(DOCUMENT.name), ctx.catalog)?.name);
+        if record != write.name {
+            return Err(format!("this document belongs in the record `{record}`"));
+        }
+    }
+    Ok(())
+}
+
+pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, _: &ShardState) -> Result<(), String> {
+    // The steps of a playbook do not keep to the limits of the role `vendor`.
+    let rights = rights.without_vendor();
+    if !rights.allows_everywhere(Permission::EditRecords) {
+        return Err("to change playbooks, you need the permission `edit-records` for the whole city".to_owned());
+    }
+    // Check the playbook's stored document as well as the new one, because a write that only changes the status can
+    // activate the stored one.
+    let stored = write.stored(DOCUMENT.name).and_then(Value::text);
+    let documents = stored.into_iter().chain([write.text(DOCUMENT.name)]);
+    let steps = documents.filter_map(|document| parse_playbook(document).ok()).flat_map(|playbook| playbook.steps);
+    match steps.filter_map(|step| step.set).find(|set| !rights.allows_for_kind(Permission::Steer, &set.kind)) {
+        Some(set) => Err(format!(
+            "this playbook sets values of the kind `{}`: you need the permission `steer` for all such devices, as an operator or admin",
+            set.kind
+        )),
+        None => Ok(()),
+    }
+}
 
 /// Parses and checks an incident playbook. The error names the line, or the number of the faulty trigger (sign) or
 /// step.
