@@ -119,10 +119,10 @@ impl HelmRelease {
         ensure!(self.owns(&pod) && is_running(&pod), "{name} of {self} does not run");
         ensure!(
             pod["spec"]["shareProcessNamespace"] == true,
-            "{name} lacks shareProcessNamespace: upgrade the release to the chart and the image of 0.2.0 or later"
+            "{name} lacks shareProcessNamespace: install it with Kvarter's own chart"
         );
         let found = self.exec(&name, &[]).await;
-        match found.context("drills need the right to use pods/exec, and the image of 0.2.0 or later")? {
+        match found.context("drills need the right to use pods/exec")? {
             None => bail!("{name} runs no node"),
             Some(process) => ensure!(!process.is_paused, "it is paused: `kvarter-chaos heal` undoes an earlier drill"),
         }

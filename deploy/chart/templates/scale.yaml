@@ -28,11 +28,7 @@ spec:
 {{- $restarts := ne (get $marks "kvarter/pod-digest") (get $stored "kvarter/pod-digest") }}
 {{- $isForced := and .Values.forceRestart (ne (get $marks "kvarter/force-restart") (get $stored "kvarter/force-restart")) }}
 {{- if and $restarts (not $isForced) (not $isRepair) }}
-{{- /* Programs before 0.3.0 lack `can-stop`, and another tag or a digest may be one of them. Every release has `status`, which fails on any fault. */}}
-{{- $tag := .Values.image.tag | default .Chart.AppVersion | toString }}
-{{- $hasCommand := and (not .Values.image.digest) (regexMatch `^v?(0\.([3-9]|[1-9][0-9]+)|[1-9][0-9]*\.[0-9]+)\.[0-9]+` $tag) }}
-{{- $command := list "kvarter" "cluster" "status" }}
-{{- if $hasCommand }}{{ $command = list "kvarter" "cluster" "can-stop" "--wait" "1m" }}{{ end }}
+{{- $command := list "kvarter" "cluster" "can-stop" "--wait" "1m" }}
 {{- $check := include "kvarter.caller" (dict "context" . "group" "tasks" "program" $program "command" $command) }}
 ---
 # Refuses an upgrade whose restart of the nodes would cost a majority. Kubernetes does not: an update ignores the disruption budget.

@@ -7,10 +7,9 @@ import { admits, ownSystems } from "./own_systems.js";
 import { getTwins, kinds, patch } from "./parts.js";
 import { place } from "./place.js";
 import { recordNames } from "./records.js";
-import { alarmState } from "./rules.js";
 import { computed, signal } from "./vendor/preact.js";
 import { pause, until } from "./wait.js";
-import { plainValue, short, titleOf } from "./words.js";
+import { short, titleOf } from "./words.js";
 
 const SEVERITIES = ["informational", "low", "medium", "high", "critical"];
 const STATES = ["escalated", "active", "acknowledged", "shelved", "cleared"];
@@ -115,7 +114,7 @@ function alarmOf(twin) {
     name: device.name,
     rule: record.text("rule"),
     severity,
-    state: /** @type {Alarm["state"]} */ (twin.recordState?.status ?? alarmState((name) => plainValue(record.value(name)), Date.now() / 1000)),
+    state: /** @type {Alarm["state"]} */ (twin.recordState?.status ?? "active"),
     source: record.text("alertSource"),
     description: record.text("description"),
     raisedMs: record.ms("raisedAt"),

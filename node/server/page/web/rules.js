@@ -36,14 +36,3 @@ export function reopening(nowMs) {
 export function fits({ texts }, round) {
   return Number(texts.cost) <= round.budget && (!texts.currency || texts.currency === round.texts.currency);
 }
-
-/**
- * During an upgrade, the page may move to a node that does not tell the state.
- * @param {(attribute: import("./content.js").Name<"alarm">) => unknown} value @param {number} nowS
- */
-export function alarmState(value, nowS) {
-  if (value("status") === "cleared") return "cleared";
-  if (value("outOfService") === true || Number(value("shelvedUntil")) > nowS) return "shelved";
-  if (value("acknowledgedAt") !== null && Number(value("acknowledgedAt")) >= Number(value("raisedAt"))) return "acknowledged";
-  return value("escalated") ? "escalated" : "active";
-}

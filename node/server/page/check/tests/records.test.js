@@ -3,18 +3,17 @@ import assert from "node:assert/strict";
 import { readFileSync } from "node:fs";
 import { test } from "node:test";
 import { listOfNamed, namedRows } from "../../web/list.js";
-import { alarmState, fits, hasUnpricedPart, rejection, reopening, sum } from "../../web/rules.js";
+import { fits, hasUnpricedPart, rejection, reopening, sum } from "../../web/rules.js";
 import { linkOf, voterOf } from "../../web/secrets.js";
 
 const examples = (/** @type {string} */ name) => JSON.parse(readFileSync(new URL(`../../../../tests/${name}.json`, import.meta.url), "utf8"));
 
 test("the rules of records and gains are those of the Rust code", () => {
-  const { gains, ideas, alarms, ...others } = examples("shared-rules");
+  const { gains, ideas, ...others } = examples("shared-rules");
   const plain = (/** @type {object} */ values) => Object.fromEntries(Object.entries(values).map(([name, value]) => [name, Object.values(value)[0] ?? null]));
   const changes = [rejection("report", "No."), rejection("idea", "No."), reopening(20_000)];
   assert.deepEqual(changes.map(plain), [others.report_rejection, others.idea_rejection, others.reopening]);
   for (const idea of ideas) assert.equal(fits({ texts: idea }, { budget: idea.budget, texts: { currency: idea.round_currency } }), idea.fits);
-  for (const { values, now, state } of alarms) assert.equal(alarmState((name) => values[name] ?? null, now), state);
   const gainOf = (/** @type {number[]} */ [amount, unpriced, money, co2]) => ({ amount, unpriced, money, co2 });
   for (const example of gains) {
     const total = sum(example.parts.map(gainOf));
