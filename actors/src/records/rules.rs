@@ -19,6 +19,7 @@ use kvarter_cluster::Timestamp;
 use kvarter_control::kinds::{self, incident, incident_entry, incident_step};
 
 pub(crate) use self::link::check_is_for_services;
+#[cfg(test)]
 pub(crate) use self::playbook::read_playbook;
 pub use self::schedule::check_may_schedule;
 pub(crate) use self::voting::check_may_derive;
