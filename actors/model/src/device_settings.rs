@@ -13,7 +13,7 @@ use crate::{Class, Kind};
 /// A row of [`DEVICE_SETTINGS`].
 #[derive(Debug)]
 pub struct DeviceSetting {
-    /// Its key in maps and in the record of an imported list, and its heading in exports. It must never change.
+    /// The key of the setting in maps and in records of imported lists, and its heading in exports. It never changes.
     pub name: &'static str,
     /// What precedes the words of its name in a sentence, or `None` if they are a plural.
     pub article: Option<&'static str>,
@@ -21,7 +21,7 @@ pub struct DeviceSetting {
     pub storage: SettingStorage,
     /// The headings of its column in a list by preference, with only small letters and digits. The first is its name.
     pub headings: &'static [&'static str],
-    /// Its option on the command line, without the dashes.
+    /// The option of the setting on the command line, without the dashes.
     pub option: &'static str,
     pub help: &'static str,
     /// The id of the text on the page's button that opens its form. Its title is `page-import-field-{name}`.

@@ -60,7 +60,7 @@ pub struct Account {
     pub name: String,
     /// Groups and roles.
     pub groups: Vec<String>,
-    /// A sentence with the names of the provider's claims, without their values. Empty from a node of release 0.2.0.
+    /// A sentence with the names of the provider's claims, without their values.
     #[serde(default)]
     pub claims_seen: String,
 }
