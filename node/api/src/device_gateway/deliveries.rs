@@ -56,7 +56,7 @@ pub struct DesiredSetting {
     pub until: Option<SystemTime>,
     /// The value has ended: return the device to its local control, and do not apply `value`, which is the last one.
     pub is_released: bool,
-    /// The kind of the value's holder; unspecified for a release.
+    /// The priority of the value's holder; unspecified for a release.
     pub priority: Priority,
     /// W3C trace context of the span `apply desired values`; empty unless it is sampled. See [`Deliveries::take_span`].
     pub traceparent: String,
