@@ -44,8 +44,7 @@ metadata:
     helm.sh/hook-output-log-policy: hook-failed
     argocd.argoproj.io/hook: Skip
 spec:
-  # `status` does not wait, so it is repeated.
-  backoffLimit: {{ if $hasCommand }}0{{ else }}3{{ end }}
+  backoffLimit: 0
   ttlSecondsAfterFinished: 86400
   template:
     {{- $check | nindent 4 }}
