@@ -1,7 +1,7 @@
 # The image of the nodes: docker build --file deploy/Dockerfile --tag kvarter:dev .
 # That of the tools: docker build --file deploy/Dockerfile --target tools --tag kvarter-tools:dev .
 # Without a container engine, deploy/image makes the same.
-FROM rust:1.95-bookworm AS build
+FROM rust:1.100-bookworm AS build
 WORKDIR /source
 COPY . .
 RUN cargo build --locked --profile dist --features jemalloc,opcua --package kvarter-node && BUILT=target/dist deploy/image --root /image kvarter

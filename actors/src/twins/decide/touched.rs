@@ -45,7 +45,7 @@ pub(super) struct Touched {
     ring: Ring,
     /// The latest observation of each attribute that this batch has stored. There is usually only one, which needs no
     /// allocation.
-    latest: SmallVec<[Latest; 1]>,
+    latest: SmallVec<Latest, 1>,
     /// The plausibility state of each stored attribute that has a plausibility rule, or that its gateway has marked as
     /// uncertain.
     pub(super) checked: Vec<Checked>,
