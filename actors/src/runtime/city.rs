@@ -28,6 +28,7 @@ use crate::{Catalog, Criticality, DeviceNumber, Kind, Limits, ShardCounters, Sha
 use kvarter_control::{Definition, Forecast, Reach};
 
 mod answer;
+mod barrier;
 mod call;
 mod feed;
 mod forecast;
@@ -36,7 +37,6 @@ mod forwarding;
 mod identity;
 mod kinds;
 mod mailbox;
-mod migration;
 mod moves;
 mod orphans;
 mod peer_service;
@@ -122,7 +122,7 @@ pub(crate) struct Inner {
     /// Each cluster version has its own built-in device kinds. This is the highest version whose kinds have been stored
     /// in the meta group, the Raft group for cluster-wide data.
     kinds_loaded: watch::Receiver<u32>,
-    /// Set once the start-up barrier is open (`city/migration.rs`).
+    /// Set once the start-up barrier is open (`city/barrier.rs`).
     barrier: SetOnce<()>,
     pub(crate) forecast: watch::Receiver<Arc<Forecast>>,
     explainer: watch::Sender<Arc<Explainer>>,

@@ -7,12 +7,12 @@
 //! readings, roles and the hand-back of devices to local control when a node fails.
 
 mod backups;
+mod barrier;
 mod broken_links;
 mod commands;
 mod counts;
 mod exports;
 mod failover;
-mod migration;
 mod moves;
 mod names;
 mod new_kinds;
