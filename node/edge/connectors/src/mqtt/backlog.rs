@@ -6,26 +6,42 @@
 //! since the broker answers it after all earlier acknowledgements. If the number is 0, or lower than at another time,
 //! the queue was empty when the ping was sent.
 //!
-//! Some brokers instead send their queue at a fixed pace, and then each ping finds nothing unacknowledged. So a backlog
-//! also lasts for as long as messages keep arriving at such a pace.
+//! Cloud services instead send their queue at a fixed pace, and then each ping finds nothing unacknowledged. With them,
+//! a backlog also lasts for as long as messages keep arriving at such a pace.
 
 use std::collections::VecDeque;
-use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::packet::{Incoming, Outgoing};
+use super::packet::{BrokerLimits, Incoming, Outgoing};
 
 /// A message that has waited for less than this may be dated at its arrival. It is four times the pause between pings.
 const NEGLIGIBLE_WAIT: Duration = Duration::from_secs(60);
+/// A broker may answer the first ping while it is still loading the queue, which takes at most this long. Assumed.
+const LOADING_TIME: Duration = Duration::from_secs(1);
 
-/// The time over which the pace is measured. It spans two bursts of a broker that sends once a second.
-const PACE_PERIOD: Duration = Duration::from_secs(2);
-/// The messages in one period that suggest a paced queue. AWS IoT sends ten a second, and new messages may add to them.
-const PACED_MESSAGES: RangeInclusive<u64> = 10..=40;
-/// Devices whose new messages happen to come at the same pace are trusted again after this time.
-const PACED_TIME_MAX: Duration = Duration::from_secs(3_600);
+/// The time over which the pace is measured. It outlasts a late start of the broker, and a pause in reading.
+const PACE_PERIOD: Duration = Duration::from_secs(10);
+/// With fewer messages in one period, a paced queue has ended. AWS IoT sends up to ten a second.
+const PACED_MESSAGES_MIN: u64 = 20;
+/// Devices whose new messages come at such a pace are trusted again after this time.
+const PACED_TIME_MAX: Duration = Duration::from_hours(1);
+
+/// How a broker sends the messages that it has queued.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(super) enum QueueDelivery {
+    #[default]
+    AsAcknowledged,
+    Paced,
+}
+
+impl QueueDelivery {
+    /// MQTT cannot say that a broker paces its queue. But cloud services such as AWS IoT also lack QoS 2, and say so.
+    pub(super) fn of(limits: BrokerLimits) -> Self {
+        if limits.maximum_qos.is_some() { Self::Paced } else { Self::AsAcknowledged }
+    }
+}
 
 /// A run of messages that may come from a paced queue.
 #[derive(Clone, Copy)]
@@ -45,9 +61,9 @@ impl Run {
     fn with_message(self, now: Instant) -> Option<Self> {
         let elapsed = now - self.period_start;
         if elapsed < PACE_PERIOD {
-            return (self.messages < *PACED_MESSAGES.end()).then_some(Self { messages: self.messages + 1, ..self });
+            return Some(Self { messages: self.messages + 1, ..self });
         }
-        let keeps_pace = PACED_MESSAGES.contains(&self.messages) && elapsed < 2 * PACE_PERIOD;
+        let keeps_pace = self.messages >= PACED_MESSAGES_MIN && elapsed < 2 * PACE_PERIOD;
         (keeps_pace && now - self.start < PACED_TIME_MAX).then_some(Self { period_start: now, messages: 1, ..self })
     }
 }
@@ -56,6 +72,8 @@ impl Run {
 pub(super) struct Backlog {
     /// The last time at which the broker's queue is known to have been empty. No later message is older than this.
     empty_at: Option<Instant>,
+    /// Until then, the first message of a resumed session disproves the pings that have found no queue.
+    loading_until: Option<Instant>,
     /// The counts of this connection's messages with QoS 1.
     received: u64,
     acknowledged: u64,
@@ -64,20 +82,28 @@ pub(super) struct Backlog {
     /// For the last answered ping, when it was sent and how many messages were unacknowledged.
     measured: Option<(Instant, u64)>,
     unacknowledged_peak: u64,
+    delivery: QueueDelivery,
     run: Option<Run>,
 }
 
 impl Backlog {
     /// Begins a connection. A broker that has no session for the connector has queued nothing. One that has a session
     /// repeats the messages that were not acknowledged, which may be of any age.
-    pub(super) fn connect(&mut self, has_session: bool, now: Instant) {
+    pub(super) fn connect(&mut self, has_session: bool, delivery: QueueDelivery, now: Instant) {
+        // A short interruption must not prolong a run, or a link that is cut every hour would never be trusted.
+        let interrupted = self.run.filter(|run| now - run.period_start <= NEGLIGIBLE_WAIT);
         let empty_at = match (has_session, self.received == self.acknowledged) {
             (false, _) => Some(now),
-            (true, true) if self.run.is_none() => self.empty_at,
+            (true, true) if interrupted.is_none() => self.empty_at,
             (true, _) => None,
         };
-        *self = Self { empty_at, ..Self::default() };
-        self.run = self.may_have_queue(now).then(|| Run::new(now));
+        *self = Self { empty_at, delivery, ..Self::default() };
+        self.loading_until = self.may_have_queue(now).then(|| now + LOADING_TIME);
+        self.run = self.new_run(now).map(|run| Run { start: interrupted.map_or(now, |old| old.start), ..run });
+    }
+
+    fn new_run(&self, now: Instant) -> Option<Run> {
+        (self.delivery == QueueDelivery::Paced && self.may_have_queue(now)).then(|| Run::new(now))
     }
 
     /// Whether the message that has arrived `now` may be old.
@@ -105,15 +131,17 @@ impl Backlog {
 
     pub(super) fn on_read(&mut self, packet: &Incoming, now: Instant) {
         match packet {
-            Incoming::Publish(publish) if publish.id.is_some() => {
-                self.received += 1;
+            Incoming::Publish(publish) => {
+                if !publish.is_retained && self.loading_until.take().is_some_and(|until| now < until) {
+                    (self.empty_at, self.measured) = (None, None);
+                }
+                self.received += u64::from(publish.id.is_some());
                 if let Some((at, then)) = self.measured
                     && self.received - self.acknowledged > then
                 {
                     self.empty_at = Some(at);
                 }
-                let run = self.run.and_then(|run| run.with_message(now));
-                self.run = run.or_else(|| self.may_have_queue(now).then(|| Run::new(now)));
+                self.run = self.run.and_then(|run| run.with_message(now)).or_else(|| self.new_run(now));
             }
             Incoming::Pong => {
                 let Some((at, acknowledged)) = self.pings.pop_front() else { return };
@@ -149,9 +177,17 @@ mod tests {
 
     impl Exchange {
         fn resumed(limit: usize, queued: usize) -> Self {
+            Self::of(QueueDelivery::AsAcknowledged, limit, queued)
+        }
+
+        fn paced() -> Self {
+            Self::of(QueueDelivery::Paced, 100, 0)
+        }
+
+        fn of(delivery: QueueDelivery, limit: usize, queued: usize) -> Self {
             let now = Instant::now();
             let mut backlog = Backlog::default();
-            backlog.connect(true, now);
+            backlog.connect(true, delivery, now);
             let mut exchange = Self { backlog, now, limit, queued, unacknowledged: 0, doubted: Vec::new() };
             exchange.publish(0);
             exchange.write(vec![Outgoing::Ping]);
@@ -197,6 +233,14 @@ mod tests {
             }
         }
 
+        fn reconnect(&mut self) {
+            self.backlog.connect(true, self.backlog.delivery, self.now);
+        }
+
+        fn doubted_count(&self) -> usize {
+            self.doubted.iter().filter(|is_doubted| **is_doubted).count()
+        }
+
         fn wait(&mut self, time: Duration) {
             let end = self.now + time;
             while self.now < end {
@@ -218,31 +262,44 @@ mod tests {
     }
 
     #[test]
-    fn a_queue_that_is_sent_at_a_fixed_pace_is_doubted_to_its_end() {
-        for (burst, pause) in [(1, SECOND / 10), (10, SECOND)] {
-            let mut exchange = Exchange::resumed(100, 0);
-            exchange.pace(burst, pause, 6_000 / burst);
-            exchange.pace(1, 5 * SECOND, 1);
+    fn a_queue_that_the_broker_loads_after_the_first_ping_is_doubted() {
+        let mut exchange = Exchange::resumed(20, 0);
+        exchange.now += SECOND / 2;
+        exchange.publish(1_000);
+        exchange.acknowledge_all();
+        assert_eq!(exchange.doubted, [true; 1_000]);
+    }
+
+    #[test]
+    fn a_paced_queue_is_doubted_to_its_end_despite_a_late_start_a_pause_and_new_messages() {
+        for (burst, pause) in [(1, SECOND / 10), (10, SECOND), (4, SECOND), (50, SECOND)] {
+            let mut exchange = Exchange::paced();
+            for delay in [2 * SECOND, 4 * SECOND] {
+                exchange.now += delay;
+                exchange.pace(burst, pause, 3_000 / burst);
+            }
+            exchange.pace(1, 20 * SECOND, 1);
             assert_eq!(exchange.doubted, [vec![true; 6_000], vec![false]].concat(), "{burst}");
         }
     }
 
     #[test]
-    fn a_paced_queue_is_still_doubted_after_a_short_interruption() {
-        let mut exchange = Exchange::resumed(100, 0);
-        exchange.pace(10, SECOND, 100);
-        exchange.backlog.connect(true, exchange.now);
-        exchange.pace(10, SECOND, 100);
-        assert_eq!(exchange.doubted, [true; 2_000]);
+    fn short_interruptions_neither_end_nor_prolong_the_doubt_about_paced_messages() {
+        let mut exchange = Exchange::paced();
+        for _ in 0..6 {
+            exchange.pace(10, SECOND, 1_000);
+            exchange.reconnect();
+        }
+        assert_eq!(exchange.doubted[..35_900], [true; 35_900]);
+        assert!(exchange.doubted_count() < 36_200, "{}", exchange.doubted_count());
     }
 
     #[test]
-    fn new_messages_at_any_pace_are_trusted_again() {
-        for (per_second, doubted_max) in [(1, 2), (3, 6), (10, 36_020), (30, 40), (500, 40)] {
+    fn new_messages_at_any_pace_are_trusted_at_once_if_the_broker_does_not_pace_its_queue() {
+        for per_second in [1, 3, 10, 30, 500] {
             let mut exchange = Exchange::resumed(20, 0);
-            exchange.pace(1, SECOND / per_second, 40_000);
-            let doubted = exchange.doubted.iter().filter(|is_doubted| **is_doubted).count();
-            assert!(doubted <= doubted_max, "{per_second}: {doubted}");
+            exchange.pace(1, SECOND / per_second, 1_000);
+            assert!(exchange.doubted_count() <= 1, "{per_second}: {}", exchange.doubted_count());
         }
     }
 
@@ -263,7 +320,7 @@ mod tests {
     fn messages_that_the_broker_repeats_on_the_next_connection_are_doubted() {
         let mut exchange = Exchange::resumed(20, 0);
         exchange.publish(1);
-        exchange.backlog.connect(true, exchange.now);
+        exchange.reconnect();
         assert!(exchange.backlog.lasts(exchange.now));
     }
 
@@ -273,9 +330,9 @@ mod tests {
         exchange.wait(15 * SECOND);
         exchange.pace(1, SECOND, 1);
         let Exchange { mut backlog, now, .. } = exchange;
-        backlog.connect(true, now);
+        backlog.connect(true, QueueDelivery::AsAcknowledged, now);
         assert_eq!([10 * SECOND, HOUR].map(|time| backlog.lasts(now + time)), [false, true]);
-        backlog.connect(false, now + HOUR);
+        backlog.connect(false, QueueDelivery::AsAcknowledged, now + HOUR);
         assert!(!backlog.lasts(now + HOUR));
     }
 }

@@ -19,6 +19,7 @@ use tokio::time::timeout;
 use tokio_rustls::rustls::ClientConfig;
 use url::Url;
 
+use super::backlog::QueueDelivery;
 use super::packet::{self, Connect, FAILURE, Incoming, Outgoing, UNSUPPORTED_VERSION, Version};
 use crate::key_error::{Suspicion, at_key, suspect};
 
@@ -80,6 +81,7 @@ pub(super) struct Link {
     pub(super) receive_maximum: u16,
     /// Whether the broker has no earlier session of this client, although the connector did not discard one.
     pub(super) lacks_session: bool,
+    pub(super) delivery: QueueDelivery,
 }
 
 /// The broker refused the MQTT version. Some brokers do that by closing the connection without an answer.
@@ -256,7 +258,8 @@ impl Broker {
         let keep_alive_s = limits.keep_alive_s.filter(|seconds| *seconds > 0).unwrap_or(KEEP_ALIVE_S);
         let keep_alive = Duration::from_secs(keep_alive_s.min(KEEP_ALIVE_S).into());
         let receive_maximum = limits.receive_maximum.unwrap_or(u16::MAX).max(1);
-        Ok(Link { socket, version, keep_alive, receive_maximum, lacks_session: !has_session })
+        let delivery = QueueDelivery::of(limits);
+        Ok(Link { socket, version, keep_alive, receive_maximum, lacks_session: !has_session, delivery })
     }
 }
 

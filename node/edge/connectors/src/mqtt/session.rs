@@ -88,8 +88,8 @@ pub(super) async fn run(
     session: &Session<'_>,
     may_publish: impl Future<Output = ()>,
 ) -> anyhow::Result<()> {
-    let Link { socket, version, keep_alive, receive_maximum, lacks_session } = link;
-    session.backlog.borrow_mut().connect(!lacks_session, Instant::now());
+    let Link { socket, version, keep_alive, receive_maximum, lacks_session, delivery } = link;
+    session.backlog.borrow_mut().connect(!lacks_session, delivery, Instant::now());
     let on_writing = |packets: &mut Vec<Outgoing>| session.backlog.borrow_mut().on_writing(packets, Instant::now());
     let Session { mapping, publisher, health, .. } = *session;
     let (reading, writing) = tokio::io::split(socket);
@@ -231,7 +231,7 @@ impl Session<'_> {
         if !publish.is_retained {
             wrong_clock = clock::correct(&mut message, now).or(wrong_clock);
         }
-        let may_be_old = publish.is_retained || (publish.id.is_some() && self.backlog.borrow().lasts(Instant::now()));
+        let may_be_old = publish.is_retained || self.backlog.borrow().lasts(Instant::now());
         if may_be_old && self.mapping.availability_of(topic).is_none() {
             for observation in &mut message.observations {
                 match observation {
@@ -239,7 +239,8 @@ impl Session<'_> {
                         *observation =
                             Err("it is a retained message without a time, so it may be of any age".to_owned());
                     }
-                    Ok(untimed @ Observation { time: None, .. }) => untimed.is_uncertain = true,
+                    // A wrong time was replaced by that of the arrival.
+                    Ok(values) if values.time.is_none() || wrong_clock.is_some() => values.is_uncertain = true,
                     _ => {}
                 }
             }
