@@ -19,7 +19,7 @@ pub(super) struct Document {
 
 impl Document {
     pub(super) fn read(file: &Path) -> anyhow::Result<Self> {
-        let text = std::fs::read_to_string(file).with_context(|| file.display().to_string())?;
+        let text = kvarter_kit::text_file::read(file)?;
         let root: Table = text.parse().with_context(|| format!("correct {} first", file.display()))?;
         Ok(Self { file: file.to_owned(), is_changed: false, text, root: root.into() })
     }

@@ -235,13 +235,13 @@ class Client:
         """Reads a client profile: `file`, else `KVARTER_PROFILE`, else the one that `kvarter dev` writes."""
         file = Path(file or os.environ.get("KVARTER_PROFILE", ".kvarter/dev/client.toml"))
         profile = tomllib.loads(read_text(file))
-        ca = read_text(file.parent / profile["ca"]).encode()
+        ca = read_text(file.parent / profile["ca"], is_pem=True).encode()
         name = profile.get("server_name") or profile.get("domain", "")
         if "token" in profile:
             return cls(profile["endpoints"], ca, server_name=name, token_file=file.parent / profile["token"])
         if "certificate" not in profile or "key" not in profile:
             raise ValueError(f"{file} needs `token`, or `certificate` and `key`: `kvarter client add` makes a profile")
-        certificate, key = (read_text(file.parent / profile[part]).encode() for part in ("certificate", "key"))
+        certificate, key = (read_text(file.parent / profile[of], is_pem=True).encode() for of in ("certificate", "key"))
         return cls(profile["endpoints"], ca, certificate, key, name)
 
     async def __aenter__(self) -> Self:

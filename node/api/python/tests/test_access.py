@@ -173,6 +173,13 @@ class BadProfiles(unittest.TestCase):
             file.write_bytes("\ufeffone\r\n\ufefftwo".encode(encoding))
             self.assertEqual(read_text(file), "one\r\ntwo")
 
+    def test_another_encoding_is_refused_with_its_line_except_in_comments_of_certificates(self) -> None:
+        file = Path(self.enterContext(tempfile.TemporaryDirectory())) / "client.toml"
+        file.write_bytes("one\n# S\u00f8ndre\n".encode("cp1252"))
+        with self.assertRaisesRegex(ValueError, "client.toml: line 2: the text is not UTF-8: save it as UTF-8"):
+            read_text(file)
+        self.assertTrue(read_text(file, is_pem=True).startswith("one\n"))
+
 
 if __name__ == "__main__":
     unittest.main()

@@ -5,6 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context as _, ensure};
 use kvarter_api::Profile;
+use kvarter_conventions::text::decode_file;
 use kvarter_kit::file::{replace_file, replace_private_file};
 use kvarter_login::TokenResponse;
 use toml::{Table, Value};
@@ -19,7 +20,7 @@ impl SessionFiles {
     /// Fails if `profile` exists and is not from a login: it may be the only way into a cluster.
     pub(super) fn at(profile: &Path) -> anyhow::Result<Self> {
         let mut files = Self { profile: profile.to_owned(), earlier: Table::new() };
-        let text = match std::fs::read_to_string(profile) {
+        let text = match std::fs::read(profile).and_then(decode_file) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(files),
             text => text.with_context(|| format!("{} cannot be read", profile.display()))?,
         };

@@ -4,6 +4,7 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
 use kvarter_api::DistrictName;
+use kvarter_conventions::text::plain_pem;
 use kvarter_kit::part::{Fault, Settings, Sort, did_you_mean};
 use kvarter_kit::{ConnectionArguments, text_file};
 use toml::{Table, Value};
@@ -192,8 +193,9 @@ impl ClusterTable {
     }
 
     pub(super) fn check_authority(&self) -> Result<(), Fault> {
-        let text = text_file::read(&self.ca).map_err(|error| Fault::new("ca", error))?;
-        if text.contains("-----BEGIN CERTIFICATE-----") {
+        let pem = std::fs::read(&self.ca);
+        let pem = pem.map_err(|error| Fault::new("ca", format!("{} cannot be read: {error}", self.ca.display())))?;
+        if String::from_utf8_lossy(&plain_pem(&pem)).contains("-----BEGIN CERTIFICATE-----") {
             return Ok(());
         }
         Err(Fault::new("ca", format!("{} has no PEM certificate", self.ca.display())))
@@ -217,7 +219,7 @@ impl ClusterTable {
     pub(crate) fn settings_digest(&self, part: &PartTable) -> String {
         let token = if part.profile.is_some() { None } else { self.token(part).ok() };
         let mut keys = part.keys.clone();
-        let mapping = keys.get(MAPPING).and_then(Value::as_str).and_then(|file| std::fs::read_to_string(file).ok());
+        let mapping = keys.get(MAPPING).and_then(Value::as_str).and_then(|file| text_file::read(file.as_ref()).ok());
         if let Some(content) = mapping {
             keys.insert(MAPPING.to_owned(), content.trim_end().into());
         }

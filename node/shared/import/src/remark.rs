@@ -37,9 +37,8 @@ macro_rules! remarks {
 remarks! {
     Empty: empty(; text) = "{text}";
     Damaged: damaged(; text) = "{text}";
-    Encoding: encoding(line; file, encoding) =
-        "{file}, line {line}: the text is not {encoding}: save it as UTF-8, or name its encoding; for a CSV file from Excel or \
-         another program of Windows, add --encoding windows-1252";
+    Encoding: encoding(line; file, encoding, hint) =
+        "{file}, line {line}: the text is not {encoding}: save it as UTF-8, or name its encoding{hint}";
     OpenQuote: open_quote(line; file) =
         "{file}, line {line}: a quote is never closed: add the missing \", or remove it";
     ManyRows: many_rows(count) = "the file has more than {count} rows: split it, or use `kvarter twin import`";
@@ -102,7 +101,8 @@ remarks! {
 
 impl Remark {
     pub(crate) fn of_text(error: MalformedText, file: impl Display) -> Self {
-        encoding(error.line, file, error.encoding)
+        let excel = "; for a CSV file from Excel or another program of Windows, add --encoding windows-1252";
+        encoding(error.line, file, error.encoding, if error.encoding == "UTF-8" { excel } else { "" })
     }
 
     /// The whole text of `error`, with the code of the remark in it.

@@ -25,7 +25,7 @@ pub use numbers::{DecimalMark, Numbers, is_scientific};
 pub(crate) use parts::{PartHead, Parts};
 pub use source::Rows;
 use source::Source;
-pub(crate) use source::{Content, SEPARATORS, Spool};
+pub(crate) use source::{Content, SEPARATORS, Spool, check_is_not_utf_16};
 use workbook::Workbook;
 pub use writer::{Dialect, Writer};
 
@@ -255,6 +255,16 @@ pub fn malformed_line(path: &Path, encoding: Encoding) -> anyhow::Result<Option<
     let Err(error) = content.check_encoding() else { return Ok(None) };
     let remark = error.downcast::<Remark>()?;
     Ok(remark.coded.arguments.get("line").and_then(|line| line.parse().ok()))
+}
+
+/// Whether a file is valid UTF-8, and `encoding` would give it other letters.
+pub fn is_garbled_utf_8(path: &Path, encoding: Encoding) -> anyhow::Result<bool> {
+    let as_utf_8 = Content::open(path, Encoding::default())?;
+    if encoding == Encoding::default() || as_utf_8.check_encoding().is_err() {
+        return Ok(false);
+    }
+    let length = |content: Content| std::io::copy(&mut content.text(), &mut std::io::sink()).ok();
+    Ok(length(as_utf_8) != length(Content::open(path, encoding)?))
 }
 
 fn quoted(names: &[String]) -> String {

@@ -113,7 +113,13 @@ impl Trust {
                 for file in files {
                     match fs::read(&file) {
                         Ok(pem) => {
-                            certificates.extend(CertificateDer::pem_slice_iter(&plain_pem(&pem)).map_while(Result::ok))
+                            // Unlike the iterator over a slice, this one goes on after a damaged certificate.
+                            for parsed in CertificateDer::pem_reader_iter(&plain_pem(&pem)[..]) {
+                                match parsed {
+                                    Ok(certificate) => certificates.push(certificate),
+                                    Err(error) => problem = Some(format!("{} is damaged: {error}", file.display())),
+                                }
+                            }
                         }
                         Err(error) => problem = Some(format!("{} cannot be read: {error}", file.display())),
                     }

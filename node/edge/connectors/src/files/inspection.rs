@@ -4,7 +4,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use kvarter_conventions::text::Encoding;
-use kvarter_import::sheet::malformed_line;
+use kvarter_import::sheet::{is_garbled_utf_8, malformed_line};
 use kvarter_kit::part::{Fault, Inspection};
 
 use super::copy::{FILE_BYTES_MAX, LocalCopy};
@@ -14,7 +14,7 @@ use super::names::{DONE, REFUSED, is_ignored};
 /// Two weeks of nightly files. A single file may be valid UTF-8 only because it has no letter beyond ASCII.
 const RECENT_FILES: usize = 14;
 
-/// Names the newest file that the connector would refuse for its encoding.
+/// Names the newest file that the connector would refuse or garble because of its encoding.
 pub(super) async fn run(folder: &Folder, encoding: Encoding) -> Inspection {
     let mut inspection = Inspection::default();
     let mut files = Vec::new();
@@ -26,15 +26,10 @@ pub(super) async fn run(folder: &Folder, encoding: Encoding) -> Inspection {
     files.sort_by_key(|file| Reverse(file.modified_us));
     for file in files.iter().take(RECENT_FILES) {
         let name = file.name();
-        match Box::pin(malformed_line_of(folder, file, encoding)).await {
+        match Box::pin(fault_of(folder, file, encoding)).await {
             Ok(None) => {}
-            Ok(Some(line)) => {
-                let cause = format!(
-                    "{folder} has recent files that are not {}, such as `{name}` in line {line}: name their encoding; for \
-                     CSV files from Excel, write `encoding = \"windows-1252\"`",
-                    encoding.name()
-                );
-                inspection.faults.push(Fault::new("encoding", cause));
+            Ok(Some(cause)) => {
+                inspection.faults.push(Fault::new("encoding", format!("{folder} has recent files {cause}")));
                 break;
             }
             Err(error) => inspection.untested.push(format!("the encoding of `{name}`: {error:#}")),
@@ -43,11 +38,23 @@ pub(super) async fn run(folder: &Folder, encoding: Encoding) -> Inspection {
     inspection
 }
 
-async fn malformed_line_of(folder: &Folder, file: &FolderEntry, encoding: Encoding) -> anyhow::Result<Option<u64>> {
-    let copy = Arc::new(tempfile::tempfile()?);
-    let is_readable = folder.download(file, Arc::clone(&copy)).await?;
+async fn fault_of(folder: &Folder, file: &FolderEntry, encoding: Encoding) -> anyhow::Result<Option<String>> {
+    let copy = LocalCopy(Arc::new(tempfile::tempfile()?));
+    let is_readable = folder.download(file, Arc::clone(&copy.0)).await?;
     anyhow::ensure!(is_readable, "its permissions do not let this user read it");
-    malformed_line(&LocalCopy(copy).path(), encoding)
+    let (name, expected) = (file.name(), encoding.name());
+    if let Some(line) = malformed_line(&copy.path(), encoding)? {
+        return Ok(Some(format!(
+            "that are not {expected}, such as `{name}` in line {line}: name their encoding; for CSV files from Excel, \
+             write `encoding = \"windows-1252\"`"
+        )));
+    }
+    Ok(is_garbled_utf_8(&copy.path(), encoding)?.then(|| {
+        format!(
+            "in UTF-8, such as `{name}`, whose letters {expected} would garble: give each encoding a folder and a \
+             connector of its own"
+        )
+    }))
 }
 
 #[cfg(test)]
@@ -65,5 +72,17 @@ mod tests {
         let cause = run(&folder, Encoding::default()).await.faults.remove(0).cause;
         assert!(cause.contains("`monday.csv` in line 2") && cause.contains("windows-1252"), "{cause}");
         assert_eq!(run(&folder, "windows-1252".parse().unwrap()).await.faults, []);
+    }
+
+    #[tokio::test]
+    async fn a_file_in_utf_8_is_named_if_the_encoding_would_garble_it() {
+        let dir = tempfile::tempdir().unwrap();
+        let (folder, encoding) = (Folder::Directory(dir.path().to_owned()), "windows-1252".parse().unwrap());
+        std::fs::write(dir.path().join("plain.csv"), "id;vej\n1;Algade\n").unwrap();
+        std::fs::write(dir.path().join("marked.csv"), "\u{feff}id;vej\n1;Møllestien\n").unwrap();
+        assert_eq!(run(&folder, encoding).await.faults, []);
+        std::fs::write(dir.path().join("other.csv"), "id;vej\n1;Møllestien\n").unwrap();
+        let cause = run(&folder, encoding).await.faults.remove(0).cause;
+        assert!(cause.contains("in UTF-8, such as `other.csv`"), "{cause}");
     }
 }

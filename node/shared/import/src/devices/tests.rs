@@ -70,7 +70,7 @@ fn a_list_is_the_same_however_it_is_saved() {
     for (encoding, line, bytes) in [("windows-1252", 2, windows), ("utf-16le", 1, utf_16(LIST, u16::to_le_bytes))] {
         let refused = read(&bytes, "").unwrap_err().to_string();
         assert!(refused.contains(&format!("line {line}: the text is not UTF-8")), "{refused}");
-        assert!(refused.contains("--encoding windows-1252"), "{refused}");
+        assert!(refused.contains(&format!("--encoding {encoding}")), "{refused}");
         assert_eq!(read(&bytes, &format!("--encoding {encoding}")).unwrap(), expected, "{encoding}");
     }
 }

@@ -17,7 +17,7 @@ use super::DecimalMark;
 use super::writer::unprotected;
 use crate::remark::{self, Remark};
 
-pub(crate) const SEPARATORS: [u8; 4] = [b',', b';', b'\t', b'|'];
+pub(crate) const SEPARATORS: [u8; 4] = *b",;\t|";
 const BUFFER_BYTES: usize = 64 << 10;
 /// In a text, fewer than one in so many bytes are control characters. In compressed or random bytes, one in nine is.
 const BYTES_PER_CONTROL: usize = 20;
@@ -81,10 +81,7 @@ impl Content {
     /// Reads the whole text, so that a wrong encoding is refused before any row is used.
     pub(crate) fn check_encoding(&self) -> anyhow::Result<()> {
         let path = self.path.display();
-        // UTF-16 without a mark can be valid UTF-8, with a zero beside each letter.
-        if matches!(self.text_start()?[..], [1..=255, 0, 1..=255, 0, ..] | [0, 1..=255, 0, 1..=255, ..]) {
-            bail!(remark::encoding(1, path, self.encoding.name()));
-        }
+        check_is_not_utf_16(&self.text_start()?, &path, self.encoding)?;
         let Err(error) = io::copy(&mut self.text(), &mut io::sink()) else { return Ok(()) };
         self.check_is_text()?;
         Err(unreadable(&error, &path))
@@ -111,6 +108,16 @@ impl Content {
     pub(crate) fn text(&self) -> impl Read + use<> {
         self.encoding.reader(BufReader::with_capacity(BUFFER_BYTES, self.clone()))
     }
+}
+
+/// Refuses UTF-16 without a byte order mark, which can be valid in another `encoding`, with a zero beside each letter.
+pub(crate) fn check_is_not_utf_16(text: &[u8], file: &impl Display, encoding: Encoding) -> Result<(), Remark> {
+    let label = match text {
+        [1..=255, 0, 1..=255, 0, ..] => "utf-16le",
+        [0, 1..=255, 0, 1..=255, ..] => "utf-16be",
+        _ => return Ok(()),
+    };
+    Err(remark::encoding(1, file, encoding.name(), format!(", which seems to be --encoding {label}")))
 }
 
 fn unreadable(error: &io::Error, file: &impl Display) -> anyhow::Error {
@@ -264,6 +271,16 @@ impl<R: Read> Rows<R> {
             }
         }
         Ok(None)
+    }
+
+    /// Whether the last row has a space before an opening quote, which is then a part of the text.
+    pub(crate) fn has_space_before_quote(&self) -> bool {
+        self.raw.iter().any(|cell| cell.starts_with([' ', '\t']) && cell.trim_start().starts_with('"'))
+    }
+
+    /// The row that [`Rows::next`] has returned last.
+    pub(crate) fn row(&self) -> &StringRecord {
+        &self.row
     }
 
     fn read_raw(&mut self) -> anyhow::Result<bool> {

@@ -9,7 +9,7 @@ use csv::StringRecord;
 use kvarter_conventions::text::Encoding;
 
 use crate::remark;
-use crate::sheet::Rows;
+use crate::sheet::{Rows, check_is_not_utf_16};
 
 pub(super) const AGENCY: &str = "agency.txt";
 pub(super) const CALENDAR: &str = "calendar.txt";
@@ -24,7 +24,7 @@ pub(super) const TRIPS: &str = "trips.txt";
 const REQUIRED: [&str; 5] = [AGENCY, ROUTES, STOPS, TRIPS, STOP_TIMES];
 const ARCHIVE: &str = "GTFS archive";
 /// GTFS allows only the comma; spreadsheets write the others.
-const SEPARATORS: [u8; 3] = [b',', b';', b'\t'];
+const SEPARATORS: [u8; 3] = *b",;\t";
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
@@ -107,15 +107,17 @@ impl<'a> Files<'a> {
     ) -> Result<(), FeedError> {
         let path = self.path;
         let name = format!("{}: {file}", path.display());
-        let rows = self.rows(file, name.clone()).map_err(|cause| FeedError(format!("{name}: {cause}")))?;
-        let Some(mut rows) = rows else { return Ok(()) };
+        let Some((mut rows, separator)) = self.rows(file, name.clone())? else { return Ok(()) };
         let mut columns = Vec::new();
-        while let Some((line, mut cells)) = rows.next().map_err(|error| FeedError(error.to_string()))? {
+        while let Some((line, _)) = rows.next().map_err(|error| FeedError(error.to_string()))? {
             let line = u32::try_from(line).unwrap_or(u32::MAX);
+            if rows.has_space_before_quote() {
+                return Err(FeedError::at(path, file, line, "there is a space before an opening quote: remove it"));
+            }
+            let mut cells = rows.row();
             let joined: StringRecord;
             if cells.as_slice().contains('\n') {
-                // The opening quote of a later row has closed this cell, and that row's closing quote is left over.
-                if cells.iter().any(|cell| cell.contains('\n') && cell.matches('"').count() % 2 == 1) {
+                if cells.iter().any(|cell| has_swallowed_row(cell, separator, columns.len())) {
                     return Err(FeedError(remark::open_quote(line, name).to_string()));
                 }
                 // Signs have no use for a line break.
@@ -126,7 +128,7 @@ impl<'a> Files<'a> {
                 columns = header(cells).map_err(|cause| FeedError::at(path, file, line, &cause))?;
             } else if cells.iter().skip(columns.len()).any(|cell| !cell.is_empty()) {
                 let counts = format!("{} cells for {} columns", cells.len(), columns.len());
-                let remedy = "put a text that has a comma in quotes, without a space before them";
+                let remedy = "put a text that has a comma in quotes";
                 return Err(FeedError::at(path, file, line, &format!("{counts}; {remedy}")));
             } else {
                 take(Row { path, file, line, columns: &columns, cells })?;
@@ -135,21 +137,31 @@ impl<'a> Files<'a> {
         Ok(())
     }
 
-    /// Errors of the rows call the file `name`.
-    fn rows(&mut self, file: &str, name: String) -> io::Result<Option<Rows<impl Read>>> {
+    /// The rows of a file, and their separator. Errors call the file `name`.
+    fn rows(&mut self, file: &str, name: String) -> Result<Option<(Rows<impl Read>, u8)>, FeedError> {
+        let unreadable = |cause: io::Error| FeedError(format!("{name}: {cause}"));
         let Some(entry) = self.entries.get(file) else { return Ok(None) };
         let bytes: Box<dyn Read + '_> = match &mut self.archive {
-            Some(archive) => Box::new(archive.by_name(entry)?),
-            None => Box::new(File::open(self.path.join(entry))?),
+            Some(archive) => Box::new(archive.by_name(entry).map_err(|error| unreadable(error.into()))?),
+            None => Box::new(File::open(self.path.join(entry)).map_err(unreadable)?),
         };
         let mut text = BufReader::new(self.encoding.reader(BufReader::new(bytes)));
         // The first row meets the same error, and names the remedy.
         let start = text.fill_buf().unwrap_or_default();
+        check_is_not_utf_16(start, &name, self.encoding).map_err(|remark| FeedError(remark.to_string()))?;
         let mut lines = start.split(|byte| matches!(byte, b'\n' | b'\r'));
         let separator = lines.find_map(|line| SEPARATORS.into_iter().find(|separator| line.contains(separator)));
         let has_line_feeds = start.contains(&b'\n');
-        Ok(Some(Rows::new(name, text, separator.unwrap_or(b','), has_line_feeds)))
+        let separator = separator.unwrap_or(b',');
+        Ok(Some((Rows::new(name, text, separator, has_line_feeds), separator)))
     }
+}
+
+/// Whether the opening quote of a later row has closed `cell`. Then either that row's closing quote is left over, or
+/// it has none either, and the cell has the separators of a whole row.
+fn has_swallowed_row(cell: &str, separator: u8, columns: usize) -> bool {
+    let count = |wanted: u8| cell.bytes().filter(|byte| *byte == wanted).count();
+    cell.contains('\n') && (count(b'"') % 2 == 1 || count(separator) + 1 >= columns)
 }
 
 /// The name is in lower case.
