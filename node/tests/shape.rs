@@ -264,6 +264,45 @@ fn connections_to_other_systems_follow_one_rule() {
 }
 
 #[test]
+fn only_decoders_apply_and_one_module_of_each_crate_know_old_formats() {
+    // These define the lowest version and export it.
+    let definitions = ["cluster/src/meta.rs", "cluster/src/lib.rs"];
+    let mut crates_with_migration = BTreeSet::new();
+    for file in sources() {
+        let name = file.strip_prefix(root()).unwrap().to_str().unwrap();
+        let Some((of_crate, module)) = name.split_once("/src/") else { continue };
+        let source = std::fs::read_to_string(&file).unwrap();
+        if file.ends_with("migration.rs") {
+            assert!(crates_with_migration.insert(of_crate.to_owned()), "{name}: the crate has another `migration`");
+        }
+        let is_exempt = ["migration", "twins/apply", "test", "whole_path"].iter().any(|part| module.contains(part));
+        if is_exempt || definitions.contains(&name) {
+            continue;
+        }
+        let code = source.split("mod tests {").next().unwrap().lines();
+        let found = code.filter(|line| !line.trim_start().starts_with("//")).find(|line| knows_old_format(line));
+        assert_eq!(found, None, "{name}: move this into the crate's module `migration`");
+    }
+    assert!(crates_with_migration.contains("actors"), "{crates_with_migration:?}");
+}
+
+/// Whether a line of code names or checks a cluster version up to `VERSION_MIN`, or reads a field that only old data
+/// has. A decoder may declare such a field, whose name begins with `legacy_`.
+fn knows_old_format(line: &str) -> bool {
+    let after = |start: &'static str| line.split(start).skip(1);
+    let is_old_number = |rest: &str| {
+        let digits = rest.trim_start_matches([' ', '<', '>', '=']).split(|it: char| !it.is_ascii_digit()).next();
+        digits.unwrap().parse().is_ok_and(|version: u32| (1..=kvarter_cluster::VERSION_MIN).contains(&version))
+    };
+    let versions =
+        ["_VERSION = ", "_VERSION: u32", ".version()", "cluster_version", ".knows(", ".since(", "mod version_"];
+    let is_field = |rest: &str| !rest.trim_start_matches(|it: char| it.is_alphanumeric() || it == '_').starts_with('(');
+    versions.into_iter().flat_map(after).any(is_old_number)
+        || after(".legacy_").any(is_field)
+        || line.split(|it: char| !it.is_alphanumeric() && it != '_').any(|word| word == "VERSION_MIN")
+}
+
+#[test]
 fn the_program_includes_every_file_of_the_locales() {
     let directory = root().join("node/locales");
     let mut open = vec![directory.clone()];

@@ -98,9 +98,8 @@ pub(crate) struct DistrictHeating {
     loss: Rate,
     #[prost(message, required, tag = "2")]
     power_kw: DailyRates,
-    /// Not used. States of earlier versions have it.
     #[prost(double, tag = "3")]
-    margin_k: f64,
+    legacy_margin_k: f64,
     /// The meter of the coldest customer.
     #[prost(oneof = "DeviceReference", tags = "4")]
     coldest_meter: Option<DeviceReference<4>>,

@@ -45,18 +45,18 @@ const HOLD: Duration = Duration::from_mins(15);
 /// The service waits this long for a current reading of the transformer. A single reading is too old by then.
 const LATE_MAX: Duration = Duration::from_mins(5);
 
-/// The tags 1 to 4 and 7 are from the versions that knew one transformer; see [`Grid::take_single_station`].
+// Stored states may have the tag 7.
 #[derive(Clone, PartialEq, Message)]
 #[prost(prost_path = "kvarter_control::keyed")]
 pub(crate) struct Grid {
     #[prost(message, optional, tag = "1")]
-    single_load: Option<DailyRates>,
+    pub(crate) legacy_load: Option<DailyRates>,
     #[prost(message, optional, tag = "2")]
-    single_co2: Option<DailyRates>,
+    pub(crate) legacy_co2: Option<DailyRates>,
     #[prost(double, tag = "3")]
-    single_planned_s: f64,
+    pub(crate) legacy_planned_s: f64,
     #[prost(message, optional, tag = "4")]
-    single_guard: Option<guard::Guard>,
+    pub(crate) legacy_guard: Option<guard::Guard>,
     /// What batteries have given so far.
     #[prost(double, tag = "5")]
     shifted_kwh: f64,
@@ -77,19 +77,19 @@ stored_times!(Grid { deviating_since_us: restart, stations: nested });
 
 /// What is known about one transformer.
 #[derive(Clone, PartialEq, Message)]
-struct Station {
+pub(crate) struct Station {
     /// Without its batteries.
     #[prost(message, required, tag = "1")]
-    load: DailyRates,
+    pub(crate) load: DailyRates,
     #[prost(message, required, tag = "2")]
     sun: load::SunResponse,
     #[prost(message, required, tag = "3")]
-    profiles: outlook::Profiles,
+    pub(crate) profiles: outlook::Profiles,
     /// Time of the last plan, seconds since 1970.
     #[prost(double, tag = "4")]
     planned_s: f64,
     #[prost(message, required, tag = "5")]
-    guard: guard::Guard,
+    pub(crate) guard: guard::Guard,
     /// Since when its power has been older than a period, microseconds since 1970.
     #[prost(sint64, optional, tag = "6")]
     late_since_us: Option<i64>,
@@ -104,7 +104,7 @@ stored_times!(Station { planned_s: forget, late_since_us: restart, comparison: n
 pub(crate) struct Site {
     /// kW.
     #[prost(message, required, tag = "1")]
-    load: DailyRates,
+    pub(crate) load: DailyRates,
     /// What the site is to take from the grid until the next plan.
     #[prost(double, tag = "2")]
     planned_kw: f64,
@@ -169,19 +169,6 @@ fn report_side_effects(scope: &mut Scope<'_, Grid>) {
     let shares = transformers.iter().filter_map(|it| Some(it.active_power()?.abs() / it.power_rating()?));
     if let Some(highest) = shares.filter(|share| share.is_finite()).reduce(f64::max) {
         scope.report(grid::TRANSFORMER_LOAD, 100.0 * highest);
-    }
-}
-
-impl Grid {
-    /// What an earlier version has learnt about the district's first transformer. Later calls give an empty station.
-    fn take_single_station(&mut self) -> Station {
-        self.single_planned_s = 0.0;
-        Station {
-            load: self.single_load.take().unwrap_or_default(),
-            profiles: outlook::Profiles::with_co2(self.single_co2.take().unwrap_or_default()),
-            guard: self.single_guard.take().unwrap_or_default(),
-            ..Station::default()
-        }
     }
 }
 

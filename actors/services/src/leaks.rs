@@ -21,8 +21,8 @@ mod quiet;
 mod regularity;
 mod series;
 mod steady;
-mod survey;
-mod suspicion;
+pub(crate) mod survey;
+pub(crate) mod suspicion;
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -59,25 +59,23 @@ const OVER_SCORE: f64 = 3.0;
 
 #[derive(Message)]
 pub(crate) struct Leaks {
-    /// Local hours since 1970, as are the next two: the last one that was evaluated.
+    /// The last evaluated local hour since 1970.
     #[prost(int64, tag = "1")]
-    hour: i64,
-    /// Only in states of earlier versions: the one in which their work order was opened.
+    pub(crate) hour: i64,
     #[prost(int64, tag = "2")]
-    first_hour: i64,
-    /// The last one with a leak on the map, during which its gauges do not learn.
+    pub(crate) legacy_first_hour: i64,
+    /// The last local hour with a leak on the map, during which its gauges do not learn.
     #[prost(int64, tag = "3")]
     last_hour: i64,
-    /// Only in states of earlier versions: the pipe or gauge of their one work order, and its text.
     #[prost(oneof = "DeviceReference", tags = "4")]
-    device: Option<DeviceReference<4>>,
+    pub(crate) legacy_device: Option<DeviceReference<4>>,
     #[prost(string, tag = "5")]
-    task: String,
+    pub(crate) legacy_task: String,
     #[prost(message, required, tag = "6")]
-    network: Unstored<Network>,
+    pub(crate) network: Unstored<Network>,
     /// The newest is the last.
     #[prost(message, repeated, tag = "7")]
-    suspicions: Vec<Suspicion>,
+    pub(crate) suspicions: Vec<Suspicion>,
     /// People have closed the orders of all leaks on the map, so its gauges learn their flow as a new use.
     #[prost(bool, tag = "8")]
     is_new_use: bool,
@@ -139,7 +137,7 @@ impl Service for Leaks {
             scope.report_problem_in_any_mode(text::incomplete_map(first_few(&survey.left_out)));
         }
         self.network.0.update(&survey.pipes, &survey.gauges, survey.nodes.len());
-        self.adopt_earlier_order(&survey, &gauges);
+        self.adopt_single_order(&survey, &gauges);
         let hour = self.begin_hour(scope.local_hour(scope.now) - 1);
         for suspicion in &mut self.suspicions {
             suspicion.read_status(scope, hour.number);
@@ -203,7 +201,7 @@ impl Service for Leaks {
 }
 
 impl Leaks {
-    fn has_leak_on_map(&self) -> bool {
+    pub(crate) fn has_leak_on_map(&self) -> bool {
         self.last_hour == self.hour && self.hour > 0
     }
 
@@ -219,25 +217,6 @@ impl Leaks {
         let hour = Hour { number, previous: self.hour, learns: had_no_leak || self.is_new_use };
         self.hour = number;
         hour
-    }
-
-    fn adopt_earlier_order(&mut self, survey: &Survey<'_>, gauges: &[Twin<'_, WaterGauge>]) {
-        let device = std::mem::take(&mut self.device);
-        let task = std::mem::take(&mut self.task);
-        if device.is_none() || !self.has_leak_on_map() {
-            return;
-        }
-        let order = format!("leak-{}", self.first_hour);
-        let mut suspicion =
-            Suspicion { order, first_hour: self.first_hour, last_hour: self.hour, task, ..Suspicion::default() };
-        if let Some(pipe) = survey.twins.iter().position(|pipe| pipe.is(&device)) {
-            let meter = survey.pipes[pipe].ends.into_iter().flatten().find_map(|node| self.network.0.meter_of(node));
-            suspicion.meter = meter.map(|meter| gauges[meter].reference());
-            suspicion.pipe = Some(survey.twins[pipe].reference());
-        } else {
-            suspicion.meter = gauges.iter().find(|gauge| gauge.is(&device)).map(|gauge| gauge.reference());
-        }
-        self.suspicions.push(suspicion);
     }
 
     fn locate<'a>(&self, leak: Leak, survey: &Survey<'a>, gauges: &[Twin<'a, WaterGauge>]) -> Location<'a> {

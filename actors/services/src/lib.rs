@@ -23,6 +23,7 @@ mod ideas;
 mod leaks;
 mod lighting;
 mod maintenance;
+mod migration;
 mod names;
 mod open_data;
 mod operations;

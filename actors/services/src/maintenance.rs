@@ -8,7 +8,7 @@
 //!
 //! The days of each kind are evaluated in order, each as soon as the devices with a [`crate::delay`] have delivered it.
 
-mod generation;
+pub(crate) mod generation;
 mod health;
 mod inverters;
 mod power;
@@ -48,9 +48,8 @@ const ORDER_DAYS: f64 = 30.0;
 
 #[derive(Clone, PartialEq, Message)]
 pub(crate) struct Maintenance {
-    /// Only in states of earlier versions: the last evaluated day of all kinds.
     #[prost(int64, tag = "1")]
-    evaluated_day: i64,
+    pub(crate) legacy_evaluated_day: i64,
     /// By kind: the last evaluated day since 1970.
     #[prost(btree_map = "string, int64", tag = "2")]
     evaluated_days: BTreeMap<String, i64>,
@@ -190,7 +189,8 @@ impl Maintenance {
     /// The days that this run evaluates for a kind. The range ends at the first day that has to wait.
     fn take_due_days<K: Kind>(&mut self, scope: &Scope<'_, Self>, devices: &[Device<'_, K>]) -> Range<i64> {
         let today = day_of(scope.now);
-        let evaluated = self.evaluated_days.entry(K::NAME.to_owned()).or_insert(self.evaluated_day);
+        let shared = self.shared_evaluated_day();
+        let evaluated = self.evaluated_days.entry(K::NAME.to_owned()).or_insert(shared);
         // Late readings can turn the service's time back by some days, which must not be evaluated twice.
         if *evaluated > today + KEPT_DAYS || !has_ended(scope, *evaluated) {
             *evaluated = today - 2;

@@ -17,12 +17,24 @@ use crate::peer::Expulsion;
 /// Peers are probed at this interval too.
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 
+impl MetaView {
+    /// Whether the application may run.
+    pub fn has_version_min(&self) -> bool {
+        self.version() >= VERSION_MIN
+    }
+}
+
 impl Cluster {
+    /// Waits until the cluster has [`VERSION_MIN`].
+    pub async fn wait_for_version_min(&self) {
+        wait_for_version_min(&self.core).await;
+    }
+
     /// Explains what keeps the cluster's version below [`VERSION_MIN`], and what the operator can do. Returns `None` if
     /// the cluster has that version, or is about to get it.
     pub fn upgrade_obstacle(&self) -> Option<String> {
         let meta = self.meta();
-        if meta.version() >= VERSION_MIN {
+        if meta.has_version_min() {
             return None;
         }
         let remedy = if meta.is_version_held() {
@@ -60,14 +72,13 @@ pub(super) async fn refuse_older_peers(core: &Arc<Core>) -> Result<(), StartErro
     Ok(())
 }
 
-/// Waits until the cluster has [`VERSION_MIN`].
 pub(super) async fn wait_for_version_min(core: &Core) {
     // `core` has the sender, so the channel stays open.
-    drop(core.latest_meta.view.subscribe().wait_for(|view| view.version() >= VERSION_MIN).await);
+    drop(core.latest_meta.view.subscribe().wait_for(|view| view.has_version_min()).await);
 }
 
 fn has_version_min(core: &Core) -> bool {
-    core.latest_meta.view.borrow().version() >= VERSION_MIN
+    core.latest_meta.view.borrow().has_version_min()
 }
 
 async fn watch_peers(core: Arc<Core>) {

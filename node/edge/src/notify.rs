@@ -17,6 +17,7 @@ mod incidents;
 mod lease;
 mod ledger;
 mod log;
+mod migration;
 mod notice;
 mod pace;
 mod part;

@@ -44,7 +44,7 @@ const COLD_K: f64 = 0.3;
 
 /// The base load, which is the load that nobody controls.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Guard {
+pub(crate) struct Guard {
     #[prost(double, repeated, tag = "1")]
     recent_kw: Vec<f64>,
     #[prost(double, tag = "2")]

@@ -18,10 +18,10 @@ const PERSISTENCE: f64 = 0.75;
 
 /// The typical values at each hour of the day.
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Profiles {
+pub(crate) struct Profiles {
     /// Grams for a kWh.
     #[prost(message, required, tag = "1")]
-    co2: DailyRates,
+    pub(crate) co2: DailyRates,
     /// As it was forecast, W/m².
     #[prost(message, required, tag = "2")]
     radiation: DailyRates,
@@ -52,10 +52,6 @@ pub(super) struct OutlookStep {
 }
 
 impl Profiles {
-    pub(super) fn with_co2(co2: DailyRates) -> Self {
-        Self { co2, radiation: DailyRates::default() }
-    }
-
     /// Learns from the present, which counts for `span_h`. The first step begins with the current quarter of an hour.
     pub(super) fn forecast_steps(&mut self, scope: &Scope<'_, Grid>, span_h: f64) -> Vec<OutlookStep> {
         let forecast = scope.forecast();

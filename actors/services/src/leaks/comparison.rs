@@ -45,9 +45,8 @@ pub(crate) struct Record {
     /// Variance of an hour.
     #[prost(message, required, tag = "3")]
     noise: Rate,
-    /// Not used. States of earlier versions have it.
     #[prost(message, required, tag = "4")]
-    night_residuals: Rate,
+    legacy_night_residuals: Rate,
     #[prost(message, required, tag = "5")]
     night_flow: Rise,
     #[prost(message, optional, tag = "6")]

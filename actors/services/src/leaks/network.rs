@@ -25,9 +25,9 @@ const CONDUCTANCE_MIN: f64 = 1e-6;
 const FEED_MIN_M3_H: f64 = 1e-3;
 
 #[derive(Clone, PartialEq)]
-pub(super) struct Pipe {
+pub(crate) struct Pipe {
     /// `None` is a tank or reservoir.
-    pub(super) ends: [Option<usize>; 2],
+    pub(crate) ends: [Option<usize>; 2],
     pub(super) length_m: f64,
     pub(super) flow_m3_h: f64,
     /// m³/h for a bar; `None` if it holds the pressure at its end.
@@ -59,7 +59,7 @@ struct Feed {
 
 /// Pipes and gauges are indexes in the lists that were given.
 #[derive(Default)]
-pub(super) struct Network {
+pub(crate) struct Network {
     pipes: Vec<Pipe>,
     gauges: Vec<Gauge>,
     /// Both by node.
@@ -88,7 +88,7 @@ impl Network {
     }
 
     /// The gauge that measures the inflow of a node's zone.
-    pub(super) fn meter_of(&self, node: usize) -> Option<usize> {
+    pub(crate) fn meter_of(&self, node: usize) -> Option<usize> {
         (0..self.gauges.len()).find(|gauge| self.is_inflow(*gauge) && self.signatures[*gauge][node] > 0.0)
     }
 

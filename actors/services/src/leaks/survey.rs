@@ -31,10 +31,10 @@ const EXPONENT: f64 = 1.852;
 const RESERVOIR: i64 = 0;
 
 #[derive(Default)]
-pub(super) struct Survey<'a> {
+pub(crate) struct Survey<'a> {
     /// The open pipes, and their twins.
-    pub(super) pipes: Vec<Pipe>,
-    pub(super) twins: Vec<Twin<'a, WaterPipe>>,
+    pub(crate) pipes: Vec<Pipe>,
+    pub(crate) twins: Vec<Twin<'a, WaterPipe>>,
     pub(super) closed_pipes: usize,
     pub(super) gauges: Vec<Gauge>,
     /// Their ids, without tanks and reservoirs.

@@ -40,24 +40,24 @@ pub(super) const REPAIRED_SHARE: f64 = 1.0 / 3.0;
 const OVERRULING_SCORE: f64 = 3.0;
 
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Suspicion {
+pub(crate) struct Suspicion {
     /// The name of its work order.
     #[prost(string, tag = "1")]
-    pub(super) order: String,
-    /// That of its zone, if the zone has one.
+    pub(crate) order: String,
+    /// The meter of its zone, if the zone has one.
     #[prost(oneof = "DeviceReference", tags = "2")]
-    pub(super) meter: Option<DeviceReference<2>>,
+    pub(crate) meter: Option<DeviceReference<2>>,
     /// Local hours since 1970, as is the next: when it was found.
     #[prost(int64, tag = "3")]
-    pub(super) first_hour: i64,
+    pub(crate) first_hour: i64,
     /// The last one that has shown it.
     #[prost(int64, tag = "4")]
-    pub(super) last_hour: i64,
+    pub(crate) last_hour: i64,
     /// `None` unless it is located.
     #[prost(oneof = "DeviceReference", tags = "5")]
-    pub(super) pipe: Option<DeviceReference<5>>,
+    pub(crate) pipe: Option<DeviceReference<5>>,
     #[prost(string, tag = "6")]
-    pub(super) task: String,
+    pub(crate) task: String,
     #[prost(message, optional, tag = "7")]
     pub(super) burst: Option<Burst>,
     /// As they were before its burst.

@@ -392,14 +392,14 @@ fn the_open_work_order_of_an_earlier_version_stays_the_only_one() {
     pass(&mut town, 2, LEAK).unwrap();
     let service = town.service::<Leaks>();
     let suspicion = service.suspicions.remove(0);
-    service.first_hour = suspicion.first_hour;
+    service.legacy_first_hour = suspicion.first_hour;
     let mut pipe = Vec::new();
     suspicion.pipe.unwrap().encode(&mut pipe);
     // Earlier versions stored the pipe in the field 4.
     pipe[0] = 4 << 3 | 2;
     service.merge(&*pipe).unwrap();
-    service.task = "earlier".to_owned();
-    let order = format!("leak-{}", service.first_hour);
+    service.legacy_task = "earlier".to_owned();
+    let order = format!("leak-{}", service.legacy_first_hour);
     assert!(pass(&mut town, 1, LEAK).unwrap().starts_with("earlier"));
     assert_eq!(town.metric(leaks::WORK_ORDER), Some(&*order));
 }

@@ -51,15 +51,14 @@ const SEASON_DAYS: u32 = 60;
 const THAW_DAYS: u32 = 10;
 
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Generation {
+pub(crate) struct Generation {
     /// The energy of each reading in kWh, by day.
     #[prost(message, required, tag = "1")]
     energies: Means,
     #[prost(int64, tag = "2")]
     observed_us: i64,
-    /// Only in states of earlier versions: the entry of `excuses` for the next day that is evaluated.
     #[prost(double, tag = "3")]
-    excused: f64,
+    pub(crate) legacy_excuse: f64,
     /// Its energy divided by the reference, on the last bright days.
     #[prost(double, repeated, tag = "4")]
     shares: Vec<f64>,
@@ -243,8 +242,7 @@ impl Generation {
 
     /// Evaluates a day that has ended. A day without a reference, on which no peer has produced, shows nothing.
     pub(super) fn evaluate(&mut self, day: i64, reference_kwh: Option<f64>) {
-        let excused = self.excuses.remove(&day).unwrap_or_default().max(self.excused);
-        self.excused = 0.0;
+        let excused = self.excuses.remove(&day).unwrap_or_default().max(self.take_single_excuse());
         if let Some(shortfall) = &mut self.shortfall {
             shortfall.last_day_lost_kwh = 0.0;
         }

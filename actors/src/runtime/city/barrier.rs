@@ -1,4 +1,4 @@
-//! The barrier that a node passes at start-up: the cluster must have [`VERSION_MIN`] and its built-in kinds before
+//! The barrier that a node passes at start-up: the cluster must have `VERSION_MIN` and its built-in kinds before
 //! anything decides, reads or converts the city's data. No code behind the barrier knows an older cluster version.
 //!
 //! A task waits with [`City::after_barrier`], and a client's call with [`City::pass_barrier`]. The reasons are in
@@ -8,7 +8,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use kvarter_cluster::VERSION_MIN;
 use tokio::time::timeout;
 
 use super::upgrade::CATALOG_WAIT_MAX;
@@ -53,8 +52,8 @@ impl Inner {
     /// Opens the barrier when the cluster has the version and this node has its kinds. Returns early if the city stops.
     pub(super) async fn open_barrier(self: Arc<Self>) {
         let opening = async {
-            if self.cluster.meta().version() < VERSION_MIN {
-                self.wait_for_version_min().await;
+            if !self.cluster.meta().has_version_min() {
+                self.wait_and_log_obstacles().await;
                 self.wait_for_kinds().await;
             } else {
                 // The stored kinds are recent enough, so shards must not wait for a meta group without a quorum.
@@ -65,10 +64,9 @@ impl Inner {
         self.stop.run_until_cancelled(opening).await;
     }
 
-    async fn wait_for_version_min(&self) {
-        let mut changes = self.cluster.meta_changes();
+    async fn wait_and_log_obstacles(&self) {
         let mut logged = None;
-        while timeout(LOG_INTERVAL, changes.wait_for(|meta| meta.version() >= VERSION_MIN)).await.is_err() {
+        while timeout(LOG_INTERVAL, self.cluster.wait_for_version_min()).await.is_err() {
             let obstacle = self.cluster.upgrade_obstacle();
             if let Some(reason) = &obstacle
                 && obstacle != logged

@@ -7,7 +7,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use futures::future::{BoxFuture, try_join_all};
 use kvarter_access::Rights;
-use kvarter_cluster::{Cluster, MetaError, MetaView, VERSION_MIN};
+use kvarter_cluster::{Cluster, MetaError, MetaView};
 use kvarter_conventions::Backoff;
 use kvarter_conventions::upgrade::HOLD_KIND;
 use tokio::sync::watch;
@@ -35,13 +35,13 @@ pub(super) const SEEN_MAX: Duration = Duration::from_secs(5);
 /// one.
 pub(super) const COUNT_MAX: Duration = Duration::from_secs(2);
 
-/// Writes new or extended built-in kinds to the meta group, once the cluster has [`VERSION_MIN`]. Whenever this node
+/// Writes new or extended built-in kinds to the meta group, once the cluster has `VERSION_MIN`. Whenever this node
 /// sees that the kinds of a cluster version are stored, it sends that version to `loaded`. Returns when no higher
 /// version would add any kinds, or when `stop` is cancelled.
 pub(crate) async fn load_built_in(cluster: Arc<Cluster>, loaded: watch::Sender<u32>, stop: CancellationToken) {
     let built_in = Catalog::built_in();
     let mut changes = cluster.meta_changes();
-    if !matches!(stop.run_until_cancelled(changes.wait_for(|meta| meta.version() >= VERSION_MIN)).await, Some(Ok(_))) {
+    if stop.run_until_cancelled(cluster.wait_for_version_min()).await.is_none() {
         return;
     }
     let mut attempts = 0;

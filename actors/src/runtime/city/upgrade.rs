@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures::future::BoxFuture;
-use kvarter_cluster::{MetaView, VERSION_MAX, VERSION_MIN};
+use kvarter_cluster::{MetaView, VERSION_MAX};
 use kvarter_conventions::upgrade::{HOLD_KIND, refusal};
 use tokio::time::{Instant, timeout};
 
@@ -20,11 +20,11 @@ pub(super) const CATALOG_WAIT_MAX: Duration = Duration::from_secs(10);
 impl City {
     /// Returns once this node has the cluster version that all members support, and the built-in kinds of that version.
     /// A new cluster gets all its kinds in one log entry, which is awaited without a timeout. If the version stays below
-    /// [`VERSION_MIN`], this returns with the barrier closed, so that an operator can remove the obstacle.
+    /// `VERSION_MIN`, this returns with the barrier closed, so that an operator can remove the obstacle.
     pub fn ready(&self) -> BoxFuture<'_, ()> {
         Box::pin(async move {
             self.inner.wait_for_catalog(0, CATALOG_WAIT_MAX).await;
-            if self.cluster().meta().version() >= VERSION_MIN {
+            if self.cluster().meta().has_version_min() {
                 drop(self.catalog().wait_for(|catalog| catalog.kinds().next().is_some()).await);
             }
         })
@@ -73,7 +73,7 @@ impl Inner {
                 meta.documents_version >= documents_version && !self.cluster.is_version_rising(meta)
             };
             drop(self.cluster.meta_changes().wait_for(has_risen).await);
-            if self.cluster.meta().version() >= VERSION_MIN {
+            if self.cluster.meta().has_version_min() {
                 self.wait_for_kinds().await;
                 self.barrier.wait().await;
             }

@@ -10,6 +10,7 @@ pub(crate) mod closing;
 pub(crate) mod custody;
 pub(crate) mod login;
 mod losses;
+mod migration;
 mod result;
 pub(crate) mod round;
 pub(crate) mod vault;

@@ -17,7 +17,7 @@ const HANDOVER_OVERLAP_S: u64 = 180;
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub(super) struct Ledger {
     /// `false` until the first list of alarms. Those that are cleared in it ended before the receiver existed.
-    has_baseline: bool,
+    pub(super) has_baseline: bool,
     /// Alarms whose end the receiver has to get, as they were last delivered.
     open: BTreeMap<String, Alarm>,
     /// Delivered alarms that the notifier's role no longer shows. They are open again when they return.
@@ -40,21 +40,7 @@ pub(super) struct Ledger {
     pub(super) receiver: String,
 }
 
-/// The state file of earlier releases: when each alarm was raised, and its last event.
-pub(super) type ReleasedLedger = BTreeMap<String, (i64, Event)>;
-
 impl Ledger {
-    /// The descriptions stay empty until the next list of alarms supplies them.
-    pub(super) fn from_released(released: ReleasedLedger, severity: Severity) -> Self {
-        let mut ledger = Self { has_baseline: true, ..Self::default() };
-        for (name, (raised_s, event)) in released {
-            let state = if event == Event::Escalated { State::Escalated } else { State::Active };
-            let alarm = Alarm { raised_s, state, ..Alarm::local(&name, severity, &name, String::new()) };
-            ledger.confirm(&Change { event, alarm });
-        }
-        ledger
-    }
-
     pub(super) fn open(&self) -> impl Iterator<Item = &Alarm> {
         self.open.values()
     }

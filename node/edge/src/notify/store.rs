@@ -11,6 +11,7 @@ use serde::de::DeserializeOwned;
 use tokio::time::{Instant, sleep};
 
 use super::ledger::Ledger;
+use super::migration;
 use super::receiver::Receiver;
 
 const ID_FILE: &str = "notifier.id";
@@ -19,7 +20,7 @@ const LOCK_TIMEOUT: Duration = Duration::from_secs(5);
 const LOCK_PAUSE: Duration = Duration::from_millis(100);
 
 pub(super) struct Store {
-    dir: PathBuf,
+    pub(super) dir: PathBuf,
     notifier: String,
     _lock: File,
 }
@@ -57,23 +58,10 @@ impl Store {
         &self.notifier
     }
 
-    /// The ledgers of `receivers`, in their order. Files of earlier releases are converted.
+    /// The ledgers of `receivers`, in their order.
     pub(super) fn load(&self, receivers: &[Receiver]) -> anyhow::Result<Vec<Ledger>> {
-        let ledgers = receivers.iter().map(|receiver| self.load_one(receiver)).collect::<anyhow::Result<_>>()?;
-        // Only now, since all addresses of a receiver had one file.
-        for path in receivers.iter().map(|receiver| self.released_path(receiver)).filter(|path| path.exists()) {
-            std::fs::remove_file(&path).with_context(|| path.display().to_string())?;
-        }
-        Ok(ledgers)
-    }
-
-    fn load_one(&self, receiver: &Receiver) -> anyhow::Result<Ledger> {
-        let Some(released) = read(&self.released_path(receiver))? else {
-            return Ok(read(&self.path(receiver))?.unwrap_or_default());
-        };
-        let ledger = Ledger::from_released(released, receiver.severity);
-        self.save(receiver, &ledger)?;
-        Ok(ledger)
+        migration::convert_state_files(self, receivers)?;
+        receivers.iter().map(|receiver| Ok(read(&self.path(receiver))?.unwrap_or_default())).collect()
     }
 
     pub(super) fn save(&self, receiver: &Receiver, ledger: &Ledger) -> anyhow::Result<()> {
@@ -85,14 +73,10 @@ impl Store {
         let address = receiver.mail_address().map(|address| format!(".{}", address.replace('/', "%2F")));
         self.dir.join(format!("{}{}.ledger.json", receiver.name, address.unwrap_or_default()))
     }
-
-    fn released_path(&self, receiver: &Receiver) -> PathBuf {
-        self.dir.join(format!("{}.json", receiver.name))
-    }
 }
 
 /// `None`: there is no such file.
-fn read<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
+pub(super) fn read<T: DeserializeOwned>(path: &Path) -> anyhow::Result<Option<T>> {
     let damaged = || format!("{} is damaged; delete it, and its receiver gets all active alarms again", path.display());
     match std::fs::read(path) {
         Ok(bytes) => serde_json::from_slice(&bytes).with_context(damaged),

@@ -13,6 +13,7 @@ use kvarter_api::v1::Restore;
 use kvarter_conventions::portal_store::VOTES;
 use serde::{Deserialize, Serialize};
 
+use super::migration;
 use super::round::Round;
 use crate::store::Store;
 use crate::{Language, Problem, secret, text};
@@ -48,11 +49,7 @@ impl Losses {
         restores: &[Restore],
     ) -> Result<Self, Problem> {
         let ballots = store.list(&notes_of(round)).await?.iter().filter(|note| !receipts.contains(*note)).count();
-        // A box that was lost and begun again has two notes.
-        let box_notes = store.list(&format!("{VOTES}/{}", round.fingerprint())).await?;
-        let mut unmatched: BTreeSet<_> = filled.iter().map(|name| secret::digest([name])).collect();
-        let noted = box_notes.iter().filter_map(|note| note.rsplit_once('.'));
-        let boxes = noted.filter(|(_, name)| !unmatched.remove(*name)).count();
+        let boxes = migration::find_lost_boxes(store, round, filled).await?;
         Ok(Self { ballots, boxes, periods: periods(&round.open_time(), restores), predates_restore: false })
     }
 

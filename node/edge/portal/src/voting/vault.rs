@@ -11,13 +11,11 @@ use kvarter_voting::{BallotKey, Escrow, Outcome};
 use serde::{Deserialize, Serialize};
 
 use super::losses::Losses;
+use super::migration;
 use super::round::Round;
 use crate::limits::SparseLog;
 use crate::store::Store;
 use crate::{Problem, secret};
-
-/// Earlier releases kept the number of lost boxes in a file with this extension.
-const LOST_BOXES: &str = "lost";
 
 pub(crate) struct Vault {
     store: Arc<Store>,
@@ -80,7 +78,7 @@ impl Vault {
     pub(super) async fn count(&self, round: &Round) -> Result<Option<Count>, Problem> {
         let Some(text) = self.read(round, VOTE_OUTCOME).await? else { return Ok(None) };
         let mut count: Count = serde_json::from_str(&text).map_err(|_damaged| self.missing(round, VOTE_OUTCOME))?;
-        if let Some(boxes) = self.read(round, LOST_BOXES).await?.and_then(|text| text.parse().ok()) {
+        if let Some(boxes) = migration::stored_lost_boxes(self, round).await? {
             count.losses.boxes = boxes;
         }
         Ok(Some(count))
@@ -188,7 +186,7 @@ mod tests {
             {"votes":2,"verdict":{"Won":{"funds":100.0,"price":50.0}}},
             {"votes":0,"verdict":{"Lost":{"funds":0.0,"spent_on":null}}}]}"#;
         vault.write(&round, VOTE_OUTCOME, json.into()).await.unwrap();
-        vault.write(&round, LOST_BOXES, "3".into()).await.unwrap();
+        vault.write(&round, "lost", "3".into()).await.unwrap();
         let count = vault.count(&round).await.unwrap().unwrap();
         assert_eq!((count.outcome.voters, count.losses.boxes), (2, 3));
         assert_eq!(vault.is_final(&round).await, Ok(true));
