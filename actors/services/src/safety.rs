@@ -228,7 +228,7 @@ fn check_fixture<P: Plant>(service: &Definition) {
         panic!("{} was missing and is written now", file.display());
     };
     let decode = |line: &str| {
-        let pairs = line.as_bytes().chunks_exact(2);
+        let pairs = line.as_bytes().as_chunks::<2>().0.iter();
         pairs.map(|pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap()).collect()
     };
     let stored: Vec<Vec<u8>> = text.lines().map(decode).collect();

@@ -117,7 +117,7 @@ impl Reader<'_> {
     /// Converts a twin to the message that callers get, without the attributes that this caller may not see.
     pub fn twin_message(&self, twin: TwinRef<'_>) -> message::Twin {
         let (connected, connectivity_us) = twin.connectivity();
-        let service = Some(twin.name()).filter(|_| twin.twin.identity.class == Class::Service);
+        let service = (twin.twin.identity.class == Class::Service).then(|| twin.name());
         // `stepped_us` is when the service last committed decisions. Earlier releases stored only `steered_us`, the
         // last such time in automatic mode, so use the later of the two.
         let stepped_us = service.and_then(|name| self.state.service(name)).map(|it| it.stepped_us.max(it.steered_us));

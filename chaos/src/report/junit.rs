@@ -1,5 +1,5 @@
 //! The report as JUnit XML. A run that did not pass always has a failure or an error, since skipped cases look green.
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::summary::without_controls;
 use super::table::is_checked;
@@ -39,7 +39,7 @@ pub(crate) fn junit(report: &Report) -> String {
 }
 
 /// GitLab shows an element's text, so that repeats the message.
-fn content(case: &Case) -> Markup {
+fn content(case: &Case) -> Html {
     html! {
         @match &case.status {
             Status::Passed => { system-out { (case.details) } }

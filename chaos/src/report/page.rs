@@ -2,7 +2,7 @@
 mod plot;
 mod timeline;
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::summary::without_controls;
 use super::table::{self, Cell, Table};
@@ -29,7 +29,7 @@ pub(crate) fn page(reports: &[Report]) -> String {
     without_controls(&kvarter_plots::page("en", &title, include_str!("page/style.css"), &body))
 }
 
-fn overview(reports: &[Report]) -> Markup {
+fn overview(reports: &[Report]) -> Html {
     html! {
         table.wide {
             thead { tr { th { "drill" } th { "result" } th { "checks" } th { "outage" } th { "recovery" } } }
@@ -53,7 +53,7 @@ fn class(outcome: Outcome) -> &'static str {
     }
 }
 
-fn drill(report: &Report) -> Markup {
+fn drill(report: &Report) -> Html {
     html! {
         h1 { (report.name) }
         p.muted { (report.subtitle()) }
@@ -81,9 +81,9 @@ fn drill(report: &Report) -> Markup {
     }
 }
 
-fn section(table: &Table) -> Markup {
+fn section(table: &Table) -> Html {
     if table.rows.is_empty() {
-        return Markup::default();
+        return Html::default();
     }
     html! {
         section {
@@ -102,7 +102,7 @@ fn section(table: &Table) -> Markup {
 }
 
 /// Shows what is between backticks as code, unless one of them has no partner.
-fn prose(text: &str) -> Markup {
+fn prose(text: &str) -> Html {
     if !text.matches('`').count().is_multiple_of(2) {
         return html! { (text) };
     }
@@ -113,7 +113,7 @@ fn prose(text: &str) -> Markup {
     }
 }
 
-fn cell(cell: &Cell, column: &str) -> Markup {
+fn cell(cell: &Cell, column: &str) -> Html {
     html! {
         td.short[cell.text().chars().count() <= SHORT_CELL] data-column=(column) {
             @match cell {
@@ -125,7 +125,7 @@ fn cell(cell: &Cell, column: &str) -> Markup {
     }
 }
 
-fn definitions() -> Markup {
+fn definitions() -> Html {
     html! {
         footer.muted {
             p { b { "Outage: " } "a write waited for 250 ms or more, and its shard acknowledged none in that time." }

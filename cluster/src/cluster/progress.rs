@@ -117,7 +117,7 @@ async fn beat_while_scheduled(pulse: Pulse) {
 /// hang while the others run.
 async fn beat_while_raft_answers(core: Arc<Core>) {
     let pulse = core.pulses.add("a Raft core".to_owned());
-    for turn in 0_usize.. {
+    for turn in (0..usize::MAX).cycle() {
         sleep(CHECK_INTERVAL).await;
         let groups = groups(&core);
         // Ignore an error: it means that the core has ended, which is not a hang.

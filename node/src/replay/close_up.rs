@@ -12,7 +12,7 @@ use kvarter_conventions::unit_symbol;
 use kvarter_import::readings::Series;
 use kvarter_languages::text;
 use kvarter_plots::{Axis, picture};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::outcome::Outcome;
 use super::plot::{points, trace};
@@ -50,7 +50,7 @@ struct Window {
     peers: Vec<(Time, f64)>,
 }
 
-pub(super) fn all(outcome: &Outcome, order: &Episode) -> Markup {
+pub(super) fn all(outcome: &Outcome, order: &Episode) -> Html {
     let relevant = relevant_series(outcome, order);
     html! {
         @if relevant.is_empty() { p.method { (text!(outcome.language, "replay-no-close-up")) } }
@@ -78,7 +78,7 @@ fn relevant_series<'a>(outcome: &'a Outcome, order: &Episode) -> Vec<&'a Series>
     own
 }
 
-fn figure(outcome: &Outcome, order: &Episode, series: &Series) -> Markup {
+fn figure(outcome: &Outcome, order: &Episode, series: &Series) -> Html {
     let language = outcome.language;
     let interval = series.median_interval().unwrap_or_default();
     let peers = peers(outcome, series);
@@ -156,7 +156,7 @@ fn medians(peers: &[&Series], times: &Range<Time>, interval: Duration) -> Vec<(T
 
 impl CloseUp<'_> {
     /// All windows have the same scale, so that they can be compared.
-    fn picture(&self, window: &Window, attribute: &str) -> Markup {
+    fn picture(&self, window: &Window, attribute: &str) -> Html {
         let Self { outcome, order, interval, .. } = *self;
         let language = outcome.language;
         let all = self.windows.iter().flat_map(|window| window.own.iter().chain(&window.peers));

@@ -7,7 +7,7 @@ use std::time::Duration;
 use kvarter_actors::replay::{ForecastError, ForecastScore, ForecastSubject, ScoredForecast, ScoredPart};
 use kvarter_kit::counted;
 use kvarter_languages::{Language, text};
-use maud::{Markup, html};
+use maud::{Html, html};
 use serde_json::json;
 
 use super::outcome::Outcome;
@@ -153,7 +153,7 @@ fn verdict(forecast: ScoredForecast, score: ForecastScore, language: Language) -
 }
 
 /// Empty if the recording checks no forecast.
-pub(super) fn section(outcome: &Outcome) -> Markup {
+pub(super) fn section(outcome: &Outcome) -> Html {
     let language = outcome.language;
     let totals = totals(outcome);
     let subjects = totals.chunk_by(|(one, _), (other, _)| one.subject == other.subject);
@@ -167,7 +167,7 @@ pub(super) fn section(outcome: &Outcome) -> Markup {
 }
 
 /// `horizons` are those of one subject.
-fn subject(horizons: &[(ScoredForecast, ForecastScore)], language: Language) -> Markup {
+fn subject(horizons: &[(ScoredForecast, ForecastScore)], language: Language) -> Html {
     let wording = Wording::of(horizons[0].0.subject);
     let errors = horizons.iter().filter_map(|(_, score)| score.means()).flatten();
     let largest = errors.map(|error| error.absolute).fold(f64::MIN_POSITIVE, f64::max);

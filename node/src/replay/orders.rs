@@ -6,7 +6,7 @@ use std::fmt;
 use kvarter_actors::replay::Episode;
 use kvarter_documents::report::{Currency, quantity};
 use kvarter_languages::{Language, text};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::close_up;
 use super::outcome::Outcome;
@@ -62,7 +62,7 @@ pub(super) fn describe(outcome: &Outcome, f: &mut fmt::Formatter<'_>) -> fmt::Re
     writeln!(f, "    lost while they were open, estimated: {lost}")
 }
 
-pub(super) fn section(outcome: &Outcome) -> Markup {
+pub(super) fn section(outcome: &Outcome) -> Html {
     let language = outcome.language;
     let ranked = ranked(outcome);
     let total = Stake::of(&outcome.journal.orders);
@@ -103,7 +103,7 @@ pub(super) fn section(outcome: &Outcome) -> Markup {
     }
 }
 
-fn card(outcome: &Outcome, rank: usize, order: &Episode) -> Markup {
+fn card(outcome: &Outcome, rank: usize, order: &Episode) -> Html {
     let language = outcome.language;
     let sentences = outcome.sentences(&order.device);
     html! {

@@ -13,7 +13,7 @@ use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::as_f64::{DAY_S, HOUR_S};
 use kvarter_documents::report::render;
 use kvarter_languages::{Language, text};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::outcome::Outcome;
 use super::settings::Setting;
@@ -82,7 +82,7 @@ fn period(outcome: &Outcome) -> [String; 2] {
     [begin, if first.date() == last.date() { language.time(last.time()) } else { end }]
 }
 
-fn totals(outcome: &Outcome) -> Markup {
+fn totals(outcome: &Outcome) -> Html {
     let Outcome { journal, language, .. } = outcome;
     let tile = |label: &str, count: usize, remark: String| {
         html! { div { dt { (text!(language, label)) } dd { strong { (language.number(count as f64, 0)) } small { (remark) } } } }
@@ -106,7 +106,7 @@ fn totals(outcome: &Outcome) -> Markup {
 }
 
 /// Lists alarms.
-fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Markup {
+fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Html {
     let language = outcome.language;
     let rows = episodes.iter().map(|episode| {
         let lasted = episode.end.map(|end| duration(end.since(episode.begin), language));
@@ -130,7 +130,7 @@ fn episodes(outcome: &Outcome, episodes: &[Episode]) -> Markup {
     }
 }
 
-fn alarms_by_rule(outcome: &Outcome) -> Markup {
+fn alarms_by_rule(outcome: &Outcome) -> Html {
     let language = outcome.language;
     let mut by_rule: BTreeMap<String, Vec<&str>> = BTreeMap::new();
     for alarm in &outcome.journal.alarms {
@@ -152,7 +152,7 @@ fn alarms_by_rule(outcome: &Outcome) -> Markup {
 }
 
 /// A row for each sensor and attribute, the most doubted first.
-fn doubts(outcome: &Outcome) -> Markup {
+fn doubts(outcome: &Outcome) -> Html {
     let language = outcome.language;
     let mut by_sensor: BTreeMap<(&str, &str), Vec<&Episode>> = BTreeMap::new();
     for doubt in &outcome.journal.doubts {
@@ -178,7 +178,7 @@ fn doubts(outcome: &Outcome) -> Markup {
     }
 }
 
-fn service(outcome: &Outcome, twin: TwinRef<'_>) -> Markup {
+fn service(outcome: &Outcome, twin: TwinRef<'_>) -> Html {
     let language = outcome.language;
     let kind = outcome.kinds.named(twin.kind()).expect("the node has all kinds");
     html! {
@@ -197,7 +197,7 @@ fn remark(outcome: &Outcome, service: TwinRef<'_>, attribute: &str) -> Option<St
     Some(text!(outcome.language, "replay-at-end", remark = remark))
 }
 
-fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Markup {
+fn gain(outcome: &Outcome, twin: TwinRef<'_>, kind: &Kind) -> Html {
     let language = outcome.language;
     let Some(baseline) = language.translated(&kind.baseline) else {
         return html! { p { (text!(language, "replay-no-gain")) } };
@@ -258,7 +258,7 @@ fn slow_inputs(outcome: &Outcome, service: TwinRef<'_>, kind: &Kind) -> Vec<Stri
 }
 
 /// `headings` are ids of texts, and each of the `rows` has its cells.
-pub(super) fn table(language: Language, headings: &[&str], rows: impl ExactSizeIterator<Item = Markup>) -> Markup {
+pub(super) fn table(language: Language, headings: &[&str], rows: impl ExactSizeIterator<Item = Html>) -> Html {
     let count = rows.len();
     html! {
         @if count == 0 {
@@ -275,7 +275,7 @@ pub(super) fn table(language: Language, headings: &[&str], rows: impl ExactSizeI
     }
 }
 
-pub(super) fn moment(outcome: &Outcome, time: Time) -> Markup {
+pub(super) fn moment(outcome: &Outcome, time: Time) -> Html {
     let local = outcome.local(time);
     html! { time { (local.date()) } " " small { (outcome.language.time(local.time())) } }
 }

@@ -10,7 +10,7 @@ use kvarter_conventions::unit_symbol;
 use kvarter_import::readings::{Reading, Series};
 use kvarter_languages::text;
 use kvarter_plots::{Axis, picture, tenths};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::outcome::Outcome;
 
@@ -44,7 +44,7 @@ const LANES: [(&str, &str); 3] = [("order", "replay-orders"), ("alarm", "replay-
 type Marks<'a> = [Vec<&'a Episode>; 3];
 
 /// Sensors with the most work orders are first, and then those with the most alarms.
-pub(super) fn all(outcome: &Outcome) -> Markup {
+pub(super) fn all(outcome: &Outcome) -> Html {
     let mut by_device: BTreeMap<&str, Marks<'_>> = BTreeMap::new();
     for (lane, episodes) in outcome.lists().into_iter().enumerate() {
         episodes.iter().for_each(|episode| by_device.entry(&episode.device).or_default()[lane].push(episode));
@@ -75,7 +75,7 @@ pub(super) fn all(outcome: &Outcome) -> Markup {
     }
 }
 
-fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Markup {
+fn plot(outcome: &Outcome, series: &Series, marks: &Marks<'_>) -> Html {
     let language = outcome.language;
     let device = series.device.short();
     let end = outcome.end();

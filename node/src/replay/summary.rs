@@ -7,7 +7,7 @@ use std::time::Duration;
 use kvarter_actors::replay::Episode;
 use kvarter_control::{GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 use kvarter_languages::{Language, text};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::orders::{self, Stake};
 use super::outcome::{GAP_RULE, Outcome, SILENT_RULE};
@@ -35,7 +35,7 @@ struct Conclusions {
     actions: Vec<String>,
 }
 
-pub(super) fn section(outcome: &Outcome) -> Markup {
+pub(super) fn section(outcome: &Outcome) -> Html {
     let language = outcome.language;
     let mut conclusions = Conclusions::default();
     conclusions.add_assumed_units(outcome);

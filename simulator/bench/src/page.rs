@@ -2,7 +2,7 @@
 mod plot;
 mod street_plan;
 
-use maud::{Markup, PreEscaped, html};
+use maud::{Html, html};
 pub(crate) use plot::{Axis, Plot};
 pub(crate) use street_plan::StreetPlan;
 
@@ -20,7 +20,7 @@ svg .tick{text-anchor:end;dominant-baseline:middle}svg .title{font-size:13px;fon
 #[derive(Clone, Debug)]
 pub(crate) struct Page {
     title: String,
-    parts: Vec<Markup>,
+    parts: Vec<Html>,
 }
 
 impl Page {
@@ -49,7 +49,7 @@ impl Page {
     }
 
     pub(crate) fn street_plan(&mut self, plan: &StreetPlan) {
-        self.parts.push(PreEscaped(plan.svg()));
+        self.parts.push(Html::from_already_escaped(plan.svg()));
     }
 
     pub(crate) fn finish(self) -> String {

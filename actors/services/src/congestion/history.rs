@@ -28,10 +28,10 @@ pub(super) struct History(Vec<JamSpan>);
 impl History {
     pub(super) fn read(cells: &[serde_json::Value]) -> Self {
         let time = |cell: &serde_json::Value| Some(Time::default().plus_seconds(cell.as_f64()?));
-        let jam = |row: &[serde_json::Value]| {
-            Some(JamSpan { detected: time(&row[0])?, last_slow: time(&row[1])?, lowest_kmh: row[2].as_f64()? })
+        let jam = |[detected, last_slow, lowest]: &[serde_json::Value; 3]| {
+            Some(JamSpan { detected: time(detected)?, last_slow: time(last_slow)?, lowest_kmh: lowest.as_f64()? })
         };
-        Self(cells.chunks_exact(3).filter_map(jam).collect())
+        Self(cells.as_chunks().0.iter().filter_map(jam).collect())
     }
 
     pub(super) fn to_list(&self) -> String {

@@ -46,7 +46,7 @@ impl Updates {
     }
 
     fn newest_first(&self, column: usize) -> impl Iterator<Item = &Value> {
-        self.cells.chunks_exact(COLUMNS).rev().map(move |row| &row[column])
+        self.cells.as_chunks::<COLUMNS>().0.iter().rev().map(move |row| &row[column])
     }
 
     pub(super) fn has(&self, event: Event) -> bool {

@@ -64,7 +64,7 @@ impl LedShards {
 
     pub(super) async fn inspect(&self) -> Vec<ActorStatus> {
         let shards = self.shards.read().unwrap_or_else(PoisonError::into_inner).clone();
-        let statuses = shards.into_iter().map(async |(shard, led)| {
+        let statuses = shards.into_iter().map(|(shard, led)| async move {
             let (tx, rx) = oneshot::channel();
             // A send error is ignored: if the actor has ended, no answer arrives, and that case is handled below.
             drop(led.actor.send_message(ShardMessage::Inspect(tx)));

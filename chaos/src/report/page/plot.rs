@@ -1,6 +1,6 @@
 //! The plots of latency and of readings per second. In their SVG, x is seconds and y is a percentage from the top.
 use kvarter_plots::{Axis, trace};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::report::summary::grouped;
 use crate::report::{Report, Second, span};
@@ -23,7 +23,7 @@ const LINES: [LatencyLine; 3] = [
     LatencyLine { key: "commands_p99", title: "commands, p99", value: |second| second.commands_p99_ms },
 ];
 
-pub(super) fn latency(report: &Report, end_s: f64) -> Markup {
+pub(super) fn latency(report: &Report, end_s: f64) -> Html {
     let values = |line: &LatencyLine| report.seconds.iter().filter_map(line.value);
     let lines: Vec<_> = LINES.iter().filter(|line| values(line).next().is_some()).collect();
     if lines.is_empty() {
@@ -49,7 +49,7 @@ pub(super) fn latency(report: &Report, end_s: f64) -> Markup {
     }
 }
 
-pub(super) fn readings(report: &Report, end_s: f64) -> Markup {
+pub(super) fn readings(report: &Report, end_s: f64) -> Html {
     let half = report.seconds.iter().map(|second| second.readings).fold(1, u64::max).div_ceil(2);
     let step = half.next_multiple_of(10_u64.pow(half.ilog10()));
     let y = Axis::between(0.0, 2.0 * step as f64).over(100.0, 0.0);
@@ -64,7 +64,7 @@ pub(super) fn readings(report: &Report, end_s: f64) -> Markup {
     }
 }
 
-fn grid_line(y: f64, label: &str) -> Markup {
+fn grid_line(y: f64, label: &str) -> Html {
     html! { div.grid style=(format!("top:{y:.1}%")) { span.label { (label) } } }
 }
 

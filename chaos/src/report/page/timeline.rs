@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use kvarter_conventions::time::as_f64::HOUR_S;
 use kvarter_kit::counted;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::plot;
 use crate::report::table::{self, Cell};
@@ -18,11 +18,11 @@ const LANES: usize = 8;
 const NUMBER_WIDTH: f64 = 0.04;
 const TICKS: u32 = 8;
 
-pub(super) fn timeline(report: &Report) -> Markup {
+pub(super) fn timeline(report: &Report) -> Html {
     if report.seconds.is_empty()
         && report.shards.iter().all(|shard| shard.leaders.is_empty() && shard.outages.is_empty())
     {
-        return Markup::default();
+        return Html::default();
     }
     let axis = TimeAxis::new(report);
     html! {
@@ -94,7 +94,7 @@ impl<'a> FaultBar<'a> {
         self.extent(axis).contains(&other.fault.begin_s) || other.extent(axis).contains(&self.fault.begin_s)
     }
 
-    fn draw(&self, axis: TimeAxis, label: &str, label_style: &str) -> Markup {
+    fn draw(&self, axis: TimeAxis, label: &str, label_style: &str) -> Html {
         let fault = self.fault;
         html! {
             div.fault.bad[self.is_bad] title={ (clock(fault.begin_s)) " " (fault.title) " (line " (fault.line) ")" } {
@@ -105,7 +105,7 @@ impl<'a> FaultBar<'a> {
     }
 }
 
-fn titled_faults(report: &Report, axis: TimeAxis) -> Markup {
+fn titled_faults(report: &Report, axis: TimeAxis) -> Html {
     // A title extends to the side that has more room.
     let style = |fault: &FaultResult| {
         if axis.end_s - fault.begin_s >= fault.end_s {
@@ -121,7 +121,7 @@ fn titled_faults(report: &Report, axis: TimeAxis) -> Markup {
     }
 }
 
-fn numbered_faults(report: &Report, axis: TimeAxis) -> Markup {
+fn numbered_faults(report: &Report, axis: TimeAxis) -> Html {
     let mut bars = FaultBar::all(report);
     bars.sort_by_key(|bar| !bar.is_bad);
     let mut lanes: [Vec<FaultBar<'_>>; LANES] = Default::default();
@@ -148,7 +148,7 @@ fn numbered_faults(report: &Report, axis: TimeAxis) -> Markup {
     }
 }
 
-fn links(report: &Report, axis: TimeAxis) -> Markup {
+fn links(report: &Report, axis: TimeAxis) -> Html {
     let pairs: BTreeSet<_> = report.links.iter().flat_map(|period| &period.links).map(Link::ends).collect();
     let states: BTreeSet<_> = report.links.iter().map(|period| period.state).collect();
     // A worse state covers a milder one. What status has named is a thin bar on top of all.
@@ -176,7 +176,7 @@ fn links(report: &Report, axis: TimeAxis) -> Markup {
     }
 }
 
-fn leaders(report: &Report, axis: TimeAxis) -> Markup {
+fn leaders(report: &Report, axis: TimeAxis) -> Html {
     let nodes: BTreeSet<_> = report.shards.iter().flat_map(|shard| &shard.leaders).map(|leader| &leader.node).collect();
     // The hues leave out red and orange, which mean outages and faults.
     let colour = |node: &String| {

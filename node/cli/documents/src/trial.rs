@@ -10,7 +10,7 @@ mod tests;
 
 use kvarter_api::v1::{Kind, Trial, TrialPlan, TrialState};
 use kvarter_languages::{Language, text};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::district_titles::DistrictTitles;
 use crate::report::{Currency, NOT_COUNTED, quantity, render};
@@ -62,7 +62,7 @@ pub fn html(
     render(language, &finding.title(), "", &body)
 }
 
-pub(crate) fn article(finding: Finding<'_>) -> Markup {
+pub(crate) fn article(finding: Finding<'_>) -> Html {
     let mark = if finding.gains().is_empty() { "trial-without-result" } else { "trial-measured" };
     html! {
         article {
@@ -86,7 +86,7 @@ pub(crate) fn end_of(trial: &Trial) -> Option<jiff::Timestamp> {
 }
 
 /// The verdict, and a tile for each gain. A measure without a difference has only its interval.
-fn outcome(finding: Finding<'_>) -> Markup {
+fn outcome(finding: Finding<'_>) -> Html {
     let language = finding.language;
     let caveats = [finding.doubts(), finding.omissions(), finding.disclosures()].concat().join(" ");
     html! {
@@ -122,7 +122,7 @@ fn unbroken(range: &str) -> String {
     range.replace(' ', "\u{a0}")
 }
 
-fn side_effects(finding: Finding<'_>) -> Markup {
+fn side_effects(finding: Finding<'_>) -> Html {
     let Finding { kind, language, currency, .. } = finding;
     let effects = finding.result().map(|result| result.side_effects.as_slice()).unwrap_or_default();
     let mut rows = Vec::new();

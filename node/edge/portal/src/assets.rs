@@ -7,7 +7,7 @@ use axum::body::Body;
 use axum::extract::Path;
 use axum::response::{IntoResponse as _, Response};
 use http::header::CONTENT_TYPE;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{Answer, MODULES, Problem};
 
@@ -20,7 +20,7 @@ static ICONS: LazyLock<BTreeMap<&str, &str>> = LazyLock::new(|| {
 });
 
 /// A decoration of 24 by 24 units; a pin if there is no icon with the name.
-pub(crate) fn icon(name: &str) -> Markup {
+pub(crate) fn icon(name: &str) -> Html {
     let data = ICONS.get(name).or_else(|| ICONS.get("map-pin"));
     html! { svg.icon viewBox="0 0 24 24" width="20" height="20" aria-hidden="true" { path d=[data] {} } }
 }

@@ -20,7 +20,7 @@ use kvarter_records::Record;
 use kvarter_records::kinds::bus_stop::ARRIVALS;
 use kvarter_records::kinds::{self, BusStop, public_transport};
 use kvarter_routing::Omission;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use self::board::{Bus, Departure, Line, Prediction, SILENT_MAX_S, Timetable};
 pub(crate) use self::realtime::Editions;
@@ -169,7 +169,7 @@ async fn show(visit: Visit, Path((district, stop)): Path<(String, String)>) -> A
     }))
 }
 
-fn row(visit: &Visit, departure: &Departure<'_>) -> Markup {
+fn row(visit: &Visit, departure: &Departure<'_>) -> Html {
     let planned = Timestamp::from_second(departure.planned_s).unwrap_or_default();
     let is_tomorrow = planned > visit.now && !visit.is_today(planned);
     if let Some(omission) = departure.omission {
@@ -209,7 +209,7 @@ fn cancelled_row(
     omission: &Omission,
     planned: Timestamp,
     is_tomorrow: bool,
-) -> Markup {
+) -> Html {
     let cause = match omission {
         Omission::Stops(_) => text!(visit, "portal-departures-skips"),
         Omission::Cancelled | Omission::Deleted => text!(visit, "portal-departures-cancelled"),
@@ -227,7 +227,7 @@ fn cancelled_row(
     }
 }
 
-fn punctuality(visit: &Visit, delay_s: i64) -> Markup {
+fn punctuality(visit: &Visit, delay_s: i64) -> Html {
     let minutes = (delay_s.abs() + 30) / 60;
     let (tone, text) = match delay_s {
         _ if delay_s.abs() < LATE_S => ("good", text!(visit, "portal-departures-on-time")),

@@ -11,7 +11,7 @@ use std::cmp::Reverse;
 use axum::Router;
 use axum::routing::{get, post};
 use kvarter_records::idea::{Idea, STAGES};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use self::record::Ideas;
 use crate::voting::round::Round;
@@ -84,7 +84,7 @@ fn matching<'a>(visit: &Visit, ideas: &'a Ideas<'_>) -> Vec<&'a Idea> {
     found
 }
 
-fn filters(visit: &Visit, ideas: &Ideas<'_>) -> Markup {
+fn filters(visit: &Visit, ideas: &Ideas<'_>) -> Html {
     html! {
         form.search {
             label { (text!(visit, "portal-ideas-search")) input type="search" name="q" value=(visit.query.text("q")); }
@@ -102,7 +102,7 @@ fn filters(visit: &Visit, ideas: &Ideas<'_>) -> Markup {
     }
 }
 
-fn round_link(visit: &Visit, round: &Round) -> Markup {
+fn round_link(visit: &Visit, round: &Round) -> Html {
     html! {
         @if round.twin.is_open(visit.now) {
             a.button.primary href={ "/vote/" (round.id) } { (text!(visit, "portal-ideas-vote-link", round = &round.title)) }

@@ -7,7 +7,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_conventions::Point;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 pub(crate) use self::streets::Streets;
 use self::streets::{Feature, Layer};
@@ -40,7 +40,7 @@ pub(crate) enum Mark {
 pub(crate) struct Map {
     /// Without it there is nothing to show.
     view: Option<View>,
-    overlays: Vec<Markup>,
+    overlays: Vec<Html>,
 }
 
 impl Tone {
@@ -82,13 +82,13 @@ impl Map {
         })
     }
 
-    fn overlay(mut self, draw: impl FnOnce(View) -> Markup) -> Self {
+    fn overlay(mut self, draw: impl FnOnce(View) -> Html) -> Self {
         self.overlays.extend(self.view.map(draw));
         self
     }
 
     /// `label` describes the map to those who cannot see it.
-    pub(crate) async fn render(self, visit: &Visit, label: &str) -> Markup {
+    pub(crate) async fn render(self, visit: &Visit, label: &str) -> Html {
         let Some(view) = self.view else { return html! {} };
         let streets = visit.streets().await;
         let mut features: Vec<_> = streets.within(view.bounds()).collect();
@@ -114,7 +114,7 @@ impl Map {
     }
 }
 
-fn ground(view: View, features: &[&Feature]) -> Markup {
+fn ground(view: View, features: &[&Feature]) -> Html {
     let mut layers = BTreeMap::<Layer, String>::new();
     for feature in features {
         layers.entry(feature.layer).or_default().extend(feature.lines.iter().map(|line| path_data(view, line)));
@@ -130,7 +130,7 @@ fn ground(view: View, features: &[&Feature]) -> Markup {
 }
 
 /// Writes each street's name once along it, where there is room.
-fn names(view: View, features: &[&Feature]) -> Markup {
+fn names(view: View, features: &[&Feature]) -> Html {
     // The centre often has a mark.
     let mut taken = vec![[0.0, 0.0]];
     let mut labels = BTreeMap::new();

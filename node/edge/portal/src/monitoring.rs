@@ -68,7 +68,7 @@ pub(crate) fn count_outcome<T, E>(counter: &IntCounterVec, outcome: &Result<T, E
 }
 
 pub(crate) async fn serve(listener: Option<TcpListener>, metrics: &Metrics) -> Infallible {
-    let Some(listener) = listener else { return pending().await };
+    let Some(listener) = listener else { pending::<!>().await };
     let mut connections = JoinSet::new();
     loop {
         tokio::select! {

@@ -2,7 +2,7 @@
 
 use axum::response::Response;
 use jiff::{SignedDuration, Timestamp};
-use maud::{DOCTYPE, Markup, html};
+use maud::{DOCTYPE, Html, html};
 
 use crate::{Visit, download, icon, text};
 
@@ -45,7 +45,7 @@ impl<'a> Page<'a> {
     }
 
     #[expect(clippy::needless_pass_by_value, reason = "callers write the content in place")]
-    pub(crate) fn render(self, content: Markup) -> Response {
+    pub(crate) fn render(self, content: Html) -> Response {
         let page = html! {
             (DOCTYPE)
             html lang=(self.visit.language.code()) {
@@ -79,7 +79,7 @@ impl<'a> Page<'a> {
     }
 
     /// On a live page, the script shows it while it gets no update.
-    fn age(&self) -> Markup {
+    fn age(&self) -> Html {
         let is_old = self.visit.now.duration_since(self.read_at) > OLD;
         if !is_old && !self.is_live {
             return html! {};
@@ -88,7 +88,7 @@ impl<'a> Page<'a> {
         html! { p.notice id="age" role="status" hidden[!is_old] { (icon("clock")) (text) } }
     }
 
-    fn footer(&self) -> Markup {
+    fn footer(&self) -> Html {
         let visit = self.visit;
         let settings = &visit.portal.settings;
         let others = visit.portal.languages.iter().filter(|other| *other != visit.language);

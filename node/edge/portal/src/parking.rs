@@ -11,7 +11,7 @@ use kvarter_conventions::{Point, district_of_short, name_part};
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, garage, parking_bay};
 use kvarter_records::plan::ADDRESS_LABELS;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::search::Search;
 use crate::{Answer, Entry, Listed, Map, Mark, Module, Page, Tone, Visit, in_words, text};
@@ -128,7 +128,7 @@ impl<'a> Site<'a> {
         Self { title, key: name_part(title), detail, place: bays.iter().find_map(|bay| bay.place), places }
     }
 
-    fn row(&self, visit: &Visit, number: usize) -> Markup {
+    fn row(&self, visit: &Visit, number: usize) -> Html {
         let unknown = text!(visit, "portal-parking-unknown");
         html! {
             li {

@@ -1,7 +1,7 @@
 //! A list that visitors narrow by typing a part of a title.
 
 use kvarter_conventions::name_part;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{Problem, Visit, text};
 
@@ -29,7 +29,7 @@ impl<'a, T> Search<'a, T> {
         Ok(Self { visit, found, left_out })
     }
 
-    pub(crate) fn form(&self, label: &str) -> Markup {
+    pub(crate) fn form(&self, label: &str) -> Html {
         html! {
             form.search role="search" {
                 label { (label) input type="search" name="q" value=(self.visit.query.text("q")); }
@@ -39,7 +39,7 @@ impl<'a, T> Search<'a, T> {
     }
 
     /// A note if nothing was found, or not all is shown.
-    pub(crate) fn remark(&self) -> Markup {
+    pub(crate) fn remark(&self) -> Html {
         let count = self.left_out;
         html! {
             @if self.found.is_empty() {

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use kvarter_api::Warning;
 use kvarter_records::kinds::Playbook;
 use kvarter_records::translation::of_pair;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{Answer, Entry, Module, Page, Problem, Visit, download, icon, text, xml_text};
 
@@ -46,7 +46,7 @@ async fn page(visit: Visit) -> Answer {
 }
 
 /// The warnings in force, the newest first, for the top of a page that must also work without them.
-pub(crate) async fn notices(visit: &Visit) -> Markup {
+pub(crate) async fn notices(visit: &Visit) -> Html {
     let all = visit.city().all::<Warning>().await.map(|all| all.value).unwrap_or_default();
     let in_force = Warning::in_force(&all, visit.now.as_second());
     html! {
@@ -56,7 +56,7 @@ pub(crate) async fn notices(visit: &Visit) -> Markup {
     }
 }
 
-pub(crate) fn notice(visit: &Visit, warning: &Warning) -> Markup {
+pub(crate) fn notice(visit: &Visit, warning: &Warning) -> Html {
     html! {
         p.notice {
             (icon("triangle-alert"))

@@ -1,6 +1,6 @@
 //! Texts that are not simply a message of a catalogue: titles of records, and messages with links in them.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::Language;
 
@@ -15,7 +15,7 @@ macro_rules! rich_text {
 }
 pub(crate) use rich_text;
 
-pub(crate) fn with_markup(language: Language, id: &str, parts: &[(&str, Markup)]) -> Markup {
+pub(crate) fn with_markup(language: Language, id: &str, parts: &[(&str, Html)]) -> Html {
     let marks: Vec<_> = parts.iter().map(|(name, _)| (*name, format!("{MARK}{name}{MARK}").into())).collect();
     let text = language.format(id, &marks);
     html! {

@@ -1,6 +1,6 @@
 //! Places values along one side of a plot, and draws its grid and bars.
 
-use maud::{Markup, html};
+use maud::{Html, html};
 
 /// The range of the values is divided into at most this many steps, before an axis is widened to whole steps.
 const STEPS: f64 = 4.0;
@@ -69,7 +69,7 @@ impl Axis {
     }
 
     /// The grid of a vertical axis. `label` gets a tick, and the number of decimals that tells ticks apart.
-    pub fn rows(self, left: f64, right: f64, label: impl Fn(f64, usize) -> String) -> Markup {
+    pub fn rows(self, left: f64, right: f64, label: impl Fn(f64, usize) -> String) -> Html {
         html! {
             @for tick in self.ticks() {
                 path.grid d={ "M" (left) " " (self.at(tick)) "H" (right) } {}
@@ -79,7 +79,7 @@ impl Axis {
     }
 
     /// The grid of a horizontal axis, with labels as in [`Axis::rows`].
-    pub fn columns(self, top: f64, bottom: f64, label: impl Fn(f64, usize) -> String) -> Markup {
+    pub fn columns(self, top: f64, bottom: f64, label: impl Fn(f64, usize) -> String) -> Html {
         html! {
             @for tick in self.ticks() {
                 path.grid d={ "M" (self.at(tick)) " " (top) "V" (bottom) } {}

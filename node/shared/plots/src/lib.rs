@@ -7,11 +7,11 @@ mod axis;
 mod trace;
 
 pub use axis::{Axis, tenths};
-use maud::{DOCTYPE, Markup, PreEscaped, html};
+use maud::{DOCTYPE, Html, html};
 pub use trace::trace;
 
 /// A whole page around a `body` element. `style` is CSS, and is not escaped.
-pub fn page(language: &str, title: &str, style: &str, body: &Markup) -> String {
+pub fn page(language: &str, title: &str, style: &str, body: &Html) -> String {
     let page = html! {
         (DOCTYPE)
         html lang=(language) {
@@ -19,7 +19,7 @@ pub fn page(language: &str, title: &str, style: &str, body: &Markup) -> String {
                 meta charset="utf-8";
                 meta name="viewport" content="width=device-width, initial-scale=1";
                 title { (title) }
-                style { (PreEscaped(style)) }
+                style { (Html::from_already_escaped(style.to_owned())) }
             }
             (body)
         }
@@ -28,6 +28,6 @@ pub fn page(language: &str, title: &str, style: &str, body: &Markup) -> String {
 }
 
 /// An `svg` element, which screen readers announce by its `label`.
-pub fn picture(width: f64, height: f64, label: &str, shapes: &Markup) -> Markup {
+pub fn picture(width: f64, height: f64, label: &str, shapes: &Html) -> Html {
     html! { svg viewBox={ "0 0 " (width) " " (height) } role="img" aria-label=(label) { (shapes) } }
 }

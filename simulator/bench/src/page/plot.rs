@@ -1,7 +1,7 @@
 //! One plot as SVG: lines over a linear or logarithmic axis.
 
 use kvarter_plots::{picture, trace};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 const WIDTH: f64 = 860.0;
 const HEIGHT: f64 = 300.0;
@@ -55,7 +55,7 @@ impl Plot {
         self
     }
 
-    pub(crate) fn svg(&self) -> Markup {
+    pub(crate) fn svg(&self) -> Html {
         let all = || self.lines.iter().flat_map(|line| &line.points);
         let (right, bottom) = (WIDTH - RIGHT, HEIGHT - BOTTOM);
         let x = self.x.1.of(all().map(|point| point.0)).over(LEFT, right);

@@ -2,8 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use prost::Message as _;
-
 use super::*;
 
 fn reader(shard: &Shard) -> Reader<'_> {

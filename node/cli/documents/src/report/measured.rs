@@ -4,7 +4,7 @@ use kvarter_api::Client;
 use kvarter_api::v1::{Trial, TrialState};
 use kvarter_kit::time;
 use kvarter_languages::text;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::period::Period;
 use super::words::Words;
@@ -49,7 +49,7 @@ impl<'a> Words<'a> {
     }
 }
 
-pub(super) fn section(words: Words<'_>) -> Markup {
+pub(super) fn section(words: Words<'_>) -> Html {
     let findings = words.findings();
     html! {
         @if !findings.is_empty() {

@@ -3,7 +3,7 @@
 use kvarter_languages::{Language, text};
 use kvarter_model::CITY;
 use kvarter_plots::Axis;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::baselines::Comparison;
 use super::gains::{Account, Gain, Report, Service};
@@ -36,12 +36,12 @@ pub fn html(report: &Report, language: Language, town: Option<&str>) -> String {
 
 /// A page in the style of the report, with the rules of `more_style`. Each percent sign gets a no-break space here,
 /// since many are inside the texts of catalogues and kinds.
-pub fn render(language: Language, title: &str, more_style: &str, body: &Markup) -> String {
+pub fn render(language: Language, title: &str, more_style: &str, body: &Html) -> String {
     kvarter_plots::page(language.code(), title, &[include_str!("page.css"), more_style].concat(), body)
         .replace(" %", "\u{a0}%")
 }
 
-fn totals(words: Words<'_>) -> Markup {
+fn totals(words: Words<'_>) -> Html {
     let Words { report, language } = words;
     let total = report.total(Account::Achieved);
     let tile = |label: String, value: String, remark: String| {
@@ -86,7 +86,7 @@ fn scope(words: Words<'_>) -> Option<String> {
     Some(text!(words.language, "report-scope", count = names.len(), name = words.district(names.first()?)))
 }
 
-fn accounts(words: Words<'_>) -> Markup {
+fn accounts(words: Words<'_>) -> Html {
     let language = words.language;
     html! {
         section {
@@ -106,7 +106,7 @@ fn accounts(words: Words<'_>) -> Markup {
 }
 
 /// A table of all services with a gain, and then each of them. `None`: there is none.
-fn account(words: Words<'_>, account: Account) -> Option<Markup> {
+fn account(words: Words<'_>, account: Account) -> Option<Html> {
     let language = words.language;
     let gains = words.report.gains(account);
     if gains.is_empty() {
@@ -120,7 +120,7 @@ fn account(words: Words<'_>, account: Account) -> Option<Markup> {
         Account::Possible => text!(language, "report-total-possible"),
     };
     let headings = [text!(language, "report-gain"), text!(language, "report-co2"), text!(language, "report-money")];
-    let service_row = |one: &Service, gain: Gain, bar: Option<Markup>| {
+    let service_row = |one: &Service, gain: Gain, bar: Option<Html>| {
         let name = html! { (words.title(one)) " " small { (words.gain_title(one)) } };
         row(&name, &[words.amount(one, gain.amount), words.co2(gain), words.money(gain)], bar)
     };
@@ -146,7 +146,7 @@ fn account(words: Words<'_>, account: Account) -> Option<Markup> {
     })
 }
 
-fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) -> Markup {
+fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) -> Html {
     let language = words.language;
     let mark = match account {
         Account::Achieved if service.is_rough() => text!(language, "report-rough-estimate"),
@@ -179,7 +179,7 @@ fn service(words: Words<'_>, service: &Service, gain: Gain, account: Account) ->
     }
 }
 
-fn baselines(words: Words<'_>, comparison: &Comparison) -> Markup {
+fn baselines(words: Words<'_>, comparison: &Comparison) -> Html {
     let headings = ["report-districts", "report-days", "report-baseline"].map(|id| text!(words.language, id));
     html! {
         @if !comparison.rows.is_empty() {
@@ -194,7 +194,7 @@ fn baselines(words: Words<'_>, comparison: &Comparison) -> Markup {
 }
 
 /// By day, or for a year by month.
-fn over_time(words: Words<'_>, service: &Service, account: Account) -> Markup {
+fn over_time(words: Words<'_>, service: &Service, account: Account) -> Html {
     let language = words.language;
     let period = &words.report.period;
     let days: Vec<_> = period.days().enumerate().collect();
@@ -233,7 +233,7 @@ fn over_time(words: Words<'_>, service: &Service, account: Account) -> Markup {
 }
 
 /// The largest gain first.
-fn districts(words: Words<'_>, service: &Service, total: Gain, account: Account) -> Markup {
+fn districts(words: Words<'_>, service: &Service, total: Gain, account: Account) -> Html {
     let language = words.language;
     let mut rows: Vec<(&String, Gain, usize)> = Vec::new();
     for district in &service.districts {
@@ -271,7 +271,7 @@ fn districts(words: Words<'_>, service: &Service, total: Gain, account: Account)
     }
 }
 
-fn method(words: Words<'_>, service: &Service) -> Markup {
+fn method(words: Words<'_>, service: &Service) -> Html {
     let language = words.language;
     let Some(counter) = service.counter().filter(|counter| !counter.description.is_empty()) else { return html! {} };
     html! {
@@ -286,7 +286,7 @@ fn method(words: Words<'_>, service: &Service) -> Markup {
     }
 }
 
-fn indicators(words: Words<'_>) -> Markup {
+fn indicators(words: Words<'_>) -> Html {
     let Words { report, language } = words;
     let headings = [text!(language, "report-value"), text!(language, "report-completeness")];
     let with_data: Vec<&Indicator> = report.indicators.iter().filter(|one| one.value.is_some()).collect();
@@ -309,7 +309,7 @@ fn indicators(words: Words<'_>) -> Markup {
     }
 }
 
-fn indicator(words: Words<'_>, indicator: &Indicator) -> Markup {
+fn indicator(words: Words<'_>, indicator: &Indicator) -> Html {
     let language = words.language;
     let attribute = &indicator.attribute;
     let formula = language.own_text(&attribute.description_in).unwrap_or(&attribute.description);
@@ -324,7 +324,7 @@ fn indicator(words: Words<'_>, indicator: &Indicator) -> Markup {
     row(&name, &[value, words.quantity(Some(indicator.completeness), "P1")], None)
 }
 
-fn absences(words: Words<'_>) -> Markup {
+fn absences(words: Words<'_>) -> Html {
     let absences = words.report.absences();
     html! {
         @if !absences.is_empty() {
@@ -341,7 +341,7 @@ fn absences(words: Words<'_>) -> Markup {
     }
 }
 
-fn notes(words: Words<'_>) -> Markup {
+fn notes(words: Words<'_>) -> Html {
     let language = words.language;
     let period = &words.report.period;
     let today = language.date(period.now.date());
@@ -360,16 +360,16 @@ fn notes(words: Words<'_>) -> Markup {
 }
 
 /// A value that stands out. A loss has another colour.
-fn strong(value: &str) -> Markup {
+fn strong(value: &str) -> Html {
     html! { strong class=[value.starts_with(MINUS).then_some("negative")] { (value) } }
 }
 
 /// The heading of a table whose rows come from [`row`].
-fn head(first: &str, cells: &[String]) -> Markup {
+fn head(first: &str, cells: &[String]) -> Html {
     html! { thead { tr { th scope="col" { (first) } @for cell in cells { th scope="col" { (cell) } } td {} } } }
 }
 
-fn row(name: &impl maud::Render, cells: &[String], bar: Option<Markup>) -> Markup {
+fn row(name: &impl maud::ToHtml, cells: &[String], bar: Option<Html>) -> Html {
     html! {
         tr { th scope="row" { (name) } @for cell in cells { td { (cell) } } td.bar { (bar.unwrap_or_default()) } }
     }

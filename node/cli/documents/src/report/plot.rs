@@ -2,7 +2,7 @@
 
 use jiff::civil::Date;
 use kvarter_plots::{Axis, picture, tenths};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::words::Words;
 
@@ -24,7 +24,7 @@ pub(super) struct Bar {
 }
 
 /// `bars` are those that have begun, and `unit` is a code.
-pub(super) fn over_time(words: Words<'_>, bars: &[Bar], unit: &str, label: &str) -> Markup {
+pub(super) fn over_time(words: Words<'_>, bars: &[Bar], unit: &str, label: &str) -> Html {
     let Words { report, language } = words;
     let period = &report.period;
     let y = Axis::linear(bars.iter().filter_map(|bar| bar.value)).over(BOTTOM, TOP);
@@ -51,7 +51,7 @@ pub(super) fn over_time(words: Words<'_>, bars: &[Bar], unit: &str, label: &str)
 }
 
 /// A bar that fills a cell at the end of `axis`. Screen readers skip it, since its number is in the same row.
-pub(super) fn in_row(value: f64, axis: Axis) -> Markup {
+pub(super) fn in_row(value: f64, axis: Axis) -> Html {
     let (left, width) = axis.bar(value);
     html! { svg aria-hidden="true" { rect.(class(value)) x={ (left) "%" } width={ (width) "%" } height="100%" {} } }
 }

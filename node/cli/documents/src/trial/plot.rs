@@ -4,7 +4,7 @@ use kvarter_api::v1::{TrialBlock, TrialControl, TrialMeasure};
 use kvarter_kit::time;
 use kvarter_languages::text;
 use kvarter_plots::{Axis, picture, tenths};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::Finding;
 use super::finding::disturbs;
@@ -23,7 +23,7 @@ const AXIS_HEIGHT: f64 = 16.0;
 const BAR_SHARE: f64 = 0.8;
 
 /// The gain of the main measure with its interval, on an axis that includes 0. Empty without a result.
-pub(super) fn interval(finding: Finding<'_>) -> Markup {
+pub(super) fn interval(finding: Finding<'_>) -> Html {
     let Some(gain) = finding.main_gain() else { return html! {} };
     let language = finding.language;
     let values = [gain.low_per_day, gain.per_day, gain.high_per_day].map(|it| finding.converted(gain.measure(), it));
@@ -42,7 +42,7 @@ pub(super) fn interval(finding: Finding<'_>) -> Markup {
 }
 
 /// A bar for each block that has ended, on an axis with room for all.
-pub(super) fn blocks(finding: Finding<'_>) -> Markup {
+pub(super) fn blocks(finding: Finding<'_>) -> Html {
     let Finding { trial, plan, language, .. } = finding;
     let Some(begin) = trial.blocks.first().and_then(|block| block.begin_time) else { return html! {} };
     let measure = plan.main_measure();

@@ -2,7 +2,7 @@
 
 use axum::extract::Path;
 use kvarter_conventions::time::DAY_MINUTES;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::table::as_text;
 use super::{DataSet, Files, Format, Part};
@@ -71,7 +71,7 @@ pub(super) async fn data_set(visit: Visit, Path(id): Path<String>) -> Answer {
     }))
 }
 
-fn current_values(visit: &Visit, files: &Files) -> Markup {
+fn current_values(visit: &Visit, files: &Files) -> Html {
     let current = files.preview.current_measurements;
     let all = files.preview.measurements;
     html! {
@@ -82,7 +82,7 @@ fn current_values(visit: &Visit, files: &Files) -> Markup {
     }
 }
 
-fn preview(visit: &Visit, files: &Files) -> Markup {
+fn preview(visit: &Visit, files: &Files) -> Html {
     let table = &files.preview;
     html! {
         div.preview role="region" aria-labelledby="preview" tabindex="0" {
@@ -107,7 +107,7 @@ fn explanation(visit: &Visit, set: &DataSet) -> String {
     }
 }
 
-fn downloads(visit: &Visit, set: &DataSet, files: &[(Part, Format)]) -> Markup {
+fn downloads(visit: &Visit, set: &DataSet, files: &[(Part, Format)]) -> Html {
     let has = |part: &Part| files.iter().any(|(own, _)| own == part);
     let example = |format: &str| {
         let file = visit.now.strftime(format).to_string();

@@ -9,7 +9,7 @@ use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_records::Record;
 use kvarter_records::sentences::Sentences;
 use kvarter_routing::StopId;
-use maud::Markup;
+use maud::Html;
 
 use crate::{Form, Language, text};
 
@@ -100,10 +100,10 @@ impl Description {
 
 impl Round {
     /// Changes with anything that the page shows.
-    pub(super) fn version(&self, notices: &Markup) -> String {
+    pub(super) fn version(&self, notices: &Html) -> String {
         let mut hasher = DefaultHasher::new();
         format!("{self:?}").hash(&mut hasher);
-        notices.0.hash(&mut hasher);
+        notices.clone().into_string().hash(&mut hasher);
         format!("{:x}", hasher.finish())
     }
 }

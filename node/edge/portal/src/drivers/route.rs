@@ -6,7 +6,7 @@ use kvarter_conventions::Point;
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, road_segment};
 use kvarter_routing::{Street, Streets, line_from_geojson};
-use maud::Markup;
+use maud::Html;
 
 use super::round::{Round, State};
 use crate::{Listed, Map, Mark, Problem, Tone, Visit, text};
@@ -28,7 +28,7 @@ impl Listed for Street {
     }
 }
 
-pub(super) async fn map(visit: &Visit, round: &Round) -> Result<Markup, Problem> {
+pub(super) async fn map(visit: &Visit, round: &Round) -> Result<Html, Problem> {
     let next = round.tasks.iter().position(|task| task.state == State::Open).unwrap_or(round.tasks.len());
     let numbered = (round.earlier + 1..).zip(&round.tasks).skip(next.saturating_sub(STOPS_BEHIND)).take(STOPS_DRAWN);
     let stops: Vec<_> = numbered.filter_map(|(number, task)| Some((number, task.place?, task.state))).collect();

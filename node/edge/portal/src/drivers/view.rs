@@ -1,7 +1,7 @@
 //! A round as a page and as GPX. The page has every task and every text, so its script needs no network.
 
 use kvarter_conventions::Point;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::round::{NextTour, Round, State, Task};
 use super::route;
@@ -10,7 +10,7 @@ use crate::{Answer, Page, Visit, dotted, icon, rich_text, text, xml_text};
 /// A bin from this level on is drawn as full.
 const FULL_PERCENT: f64 = 85.0;
 
-pub(super) async fn page(visit: &Visit, round: &Round, notices: &Markup) -> Answer {
+pub(super) async fn page(visit: &Visit, round: &Round, notices: &Html) -> Answer {
     let map = route::map(visit, round).await?;
     let previous_places = std::iter::once(None).chain(round.tasks.iter().map(|task| task.place));
     let page = Page::new(visit, &round.title).subtitle(visit.day(visit.now)).asset("drivers.css").asset("drivers.js");
@@ -46,7 +46,7 @@ pub(super) async fn page(visit: &Visit, round: &Round, notices: &Markup) -> Answ
     }))
 }
 
-fn finished(visit: &Visit, round: &Round) -> Markup {
+fn finished(visit: &Visit, round: &Round) -> Html {
     let heading = if !round.tasks.is_empty() || round.earlier > 0 {
         text!(visit, "portal-drivers-finished")
     } else if round.next.is_some() {
@@ -65,7 +65,7 @@ fn finished(visit: &Visit, round: &Round) -> Markup {
 }
 
 /// It is folded while today's tour has open stops.
-fn next_tour(visit: &Visit, round: &Round, tour: &NextTour) -> Markup {
+fn next_tour(visit: &Visit, round: &Round, tour: &NextTour) -> Html {
     let begin = text!(visit, "portal-drivers-next-tour", day = visit.day(tour.begin), time = visit.clock(tour.begin));
     let size =
         text!(visit, "portal-drivers-tour-size", bins = tour.bins, length = visit.language.number(tour.length_km, 1));
@@ -106,7 +106,7 @@ fn progress(visit: &Visit, round: &Round, number: usize) -> String {
     dotted(&[&count, &end.unwrap_or_default()])
 }
 
-fn row(visit: &Visit, round: &Round, number: usize, task: &Task, previous: Option<Point>) -> Markup {
+fn row(visit: &Visit, round: &Round, number: usize, task: &Task, previous: Option<Point>) -> Html {
     let level = task.level_percent.map(|level| text!(visit, "portal-drivers-level", level = level)).unwrap_or_default();
     let place = task.place.map(|at| format!("{:.5},{:.5}", at.latitude(), at.longitude()));
     let lead = previous.zip(task.place).map(|(from, to)| match from.distance_m(to) {
@@ -133,7 +133,7 @@ fn row(visit: &Visit, round: &Round, number: usize, task: &Task, previous: Optio
     }
 }
 
-fn actions(visit: &Visit) -> Markup {
+fn actions(visit: &Visit) -> Html {
     html! {
         div.actions id="actions" hidden data-unsent=(text!(visit, "portal-drivers-unsent")) {
             div id="refused" role="alert" hidden { p.alarm.grow {} button type="button" { (text!(visit, "portal-drivers-dismiss")) } }

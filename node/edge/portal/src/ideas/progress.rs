@@ -8,7 +8,7 @@ use kvarter_records::idea::Idea;
 use kvarter_records::kinds;
 use kvarter_records::kinds::idea::{self, CONTACT, DESCRIPTION, PROPOSAL, PROPOSED_TITLE, SUPPORTER_KEYS, TITLE};
 use kvarter_records::{Record, clear, set};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::record::{self, Ideas};
 use super::{frame, round_link, support};
@@ -67,7 +67,7 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>, headers: HeaderMa
 }
 
 /// What happens next.
-fn outlook(visit: &Visit, ideas: &Ideas<'_>, idea: &Idea) -> Markup {
+fn outlook(visit: &Visit, ideas: &Ideas<'_>, idea: &Idea) -> Html {
     let until = idea.support_until.map(|time| visit.day(time)).unwrap_or_default();
     let due = idea.answer_by.map(|time| visit.day(time)).unwrap_or_default();
     let text = match idea.status.as_str() {
@@ -86,7 +86,7 @@ fn outlook(visit: &Visit, ideas: &Ideas<'_>, idea: &Idea) -> Markup {
     }
 }
 
-fn steps(visit: &Visit, idea: &Idea) -> Markup {
+fn steps(visit: &Visit, idea: &Idea) -> Html {
     html! {
         h2 { (text!(visit, "portal-idea-work")) }
         ol.history reversed {
@@ -98,7 +98,7 @@ fn steps(visit: &Visit, idea: &Idea) -> Markup {
     }
 }
 
-fn for_author(visit: &Visit, twin: &Record<'_, kinds::Idea>, idea: &Idea) -> Markup {
+fn for_author(visit: &Visit, twin: &Record<'_, kinds::Idea>, idea: &Idea) -> Html {
     let public = format!("/ideas/{}", idea.id);
     let link = html! { a href=(public) translate="no" { (visit.portal.url(&public)) } };
     html! {

@@ -10,7 +10,7 @@ use kvarter_login::cookies;
 use kvarter_records::idea::Idea;
 use kvarter_records::kinds::idea::{SUPPORTER_KEYS, SUPPORTERS};
 use kvarter_records::set;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::record;
 use crate::reports::details::token;
@@ -40,7 +40,7 @@ fn key(idea: &Idea, token: &str) -> String {
     secret::digest([&idea.id, token])[..KEY_DIGITS].to_owned()
 }
 
-pub(super) fn offer(visit: &Visit, headers: &HeaderMap, idea: &Idea) -> Markup {
+pub(super) fn offer(visit: &Visit, headers: &HeaderMap, idea: &Idea) -> Html {
     html! {
         @if has_supported(headers, idea) {
             p.notice.good role="status" { (icon("check")) (text!(visit, "portal-support-given")) }

@@ -1,7 +1,7 @@
 //! Recognises words of danger, for which a report is too slow. `web/report-details.js` does the same while people type.
 
 use kvarter_languages::Languages;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use crate::{Visit, icon, rich_text, text};
 
@@ -29,7 +29,7 @@ fn bare(text: &str) -> String {
 }
 
 /// The content of a notice.
-pub(super) fn advice(visit: &Visit) -> Markup {
+pub(super) fn advice(visit: &Visit) -> Html {
     let number = &visit.portal.settings.emergency_number;
     let label = text!(visit, "portal-danger-call", number = number);
     let call = html! { a href={ "tel:" (number.replace(' ', "")) } { strong { (label) } } };

@@ -11,7 +11,7 @@ use kvarter_records::kinds::ReportFollower;
 use kvarter_records::kinds::report_follower::{self as follower, Status};
 use kvarter_records::{Record, clear, set};
 use lettre::Address;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::{details, record, secret};
 use crate::city::City;
@@ -61,7 +61,7 @@ pub(super) fn name_of(id: &str) -> Result<DeviceName, Problem> {
     record::in_city(&format!("follower-{id}"))
 }
 
-pub(super) fn field(visit: &Visit, typed: &str, is_required: bool) -> Markup {
+pub(super) fn field(visit: &Visit, typed: &str, is_required: bool) -> Html {
     html! {
         label {
             (details::label(visit, text!(visit, "portal-follow-address"), is_required))

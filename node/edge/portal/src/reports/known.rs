@@ -6,7 +6,7 @@ use jiff::Timestamp;
 use kvarter_conventions::Point;
 use kvarter_records::Record;
 use kvarter_records::kinds::{self, alarm};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::catalog::Catalog;
 use super::record::Report;
@@ -87,7 +87,7 @@ impl Known<'_> {
     }
 
     /// `number` is that of its mark on the map.
-    pub(super) fn card(&self, visit: &Visit, catalog: &Catalog, category: &str, number: usize) -> Markup {
+    pub(super) fn card(&self, visit: &Visit, catalog: &Catalog, category: &str, number: usize) -> Html {
         let (title, link) = match self.source {
             Source::Report(report) => (None, report.path()),
             // A report at the device's own place is attached to it.

@@ -5,7 +5,7 @@
 
 use axum::extract::Path;
 use kvarter_conventions::Point;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::catalog::Catalog;
 use super::known::{self, Fault, Known};
@@ -61,7 +61,7 @@ pub(super) async fn page(visit: Visit, Path(category): Path<String>) -> Answer {
 }
 
 /// The map and the search alone, and the chosen place. The page needs `report.css` and `report-place.js`.
-pub(crate) async fn chooser(visit: &Visit) -> Result<(Markup, Option<Point>), Problem> {
+pub(crate) async fn chooser(visit: &Visit) -> Result<(Html, Option<Point>), Problem> {
     let streets = visit.streets().await;
     let found = streets.search(visit.query.text("q"));
     let chosen = chosen_view(visit, &found)?;
@@ -119,7 +119,7 @@ async fn overview(visit: &Visit, streets: &Streets) -> Option<View> {
     Bounds::of(districts.iter().filter_map(|district| district.place)).map(View::fitting)
 }
 
-async fn picker(visit: &Visit, streets: &Streets, chosen: Option<View>, known: &[Known<'_>]) -> Markup {
+async fn picker(visit: &Visit, streets: &Streets, chosen: Option<View>, known: &[Known<'_>]) -> Html {
     let pin = chosen.map(|view| view.centre);
     let view = if chosen.is_some() { chosen } else { overview(visit, streets).await };
     let Some(view) = view else { return html! {} };
@@ -151,7 +151,7 @@ async fn picker(visit: &Visit, streets: &Streets, chosen: Option<View>, known: &
     }
 }
 
-fn search(visit: &Visit, found: &[(&str, Point)], has_pin: bool, has_streets: bool) -> Markup {
+fn search(visit: &Visit, found: &[(&str, Point)], has_pin: bool, has_streets: bool) -> Html {
     let typed = visit.query.text("q");
     let more = found.len().saturating_sub(STREETS_SHOWN);
     html! {

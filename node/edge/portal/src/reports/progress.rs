@@ -7,7 +7,7 @@ use kvarter_api::v1::{Attribute, Value};
 use kvarter_records::Record;
 use kvarter_records::kinds::report;
 use kvarter_records::report::form_fields;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::catalog::{Catalog, icon_of};
 use super::intake::{self, Comment, DESCRIPTION_CHARACTERS_MAX};
@@ -122,7 +122,7 @@ pub(super) fn reported_by_device(visit: &Visit, category: &str, since: Timestamp
 }
 
 /// The status, the promise, and since when the town knows.
-pub(super) fn summary(visit: &Visit, catalog: &Catalog, report: &Report) -> Markup {
+pub(super) fn summary(visit: &Visit, catalog: &Catalog, report: &Report) -> Html {
     let promise = match report.expected_by.map(|time| visit.day(time)) {
         Some(day) => text!(visit, "portal-report-expected", day = day),
         None if report.updates.is_empty() => text!(visit, "portal-report-date-soon"),
@@ -144,13 +144,13 @@ pub(super) fn summary(visit: &Visit, catalog: &Catalog, report: &Report) -> Mark
     }
 }
 
-fn own_link(visit: &Visit, report: &Report, key: &str) -> Markup {
+fn own_link(visit: &Visit, report: &Report, key: &str) -> Html {
     let own = html! { a href={ (report.path()) "?key=" (key) } { (text!(visit, "portal-report-own-link")) } };
     let public = html! { a href=(report.path()) { (text!(visit, "portal-report-public-link")) } };
     html! { p.quiet { (rich_text!(visit, "portal-report-links", own = own, public = public)) } }
 }
 
-fn following(visit: &Visit, is_own: bool) -> Markup {
+fn following(visit: &Visit, is_own: bool) -> Html {
     html! {
         @if visit.portal.mail.is_none() {
             @if !is_own { p.quiet { (text!(visit, "portal-report-bookmark")) } }
@@ -165,7 +165,7 @@ fn following(visit: &Visit, is_own: bool) -> Markup {
     }
 }
 
-fn written(visit: &Visit, report: &Report, account: &Account) -> Markup {
+fn written(visit: &Visit, report: &Report, account: &Account) -> Html {
     html! {
         @if *account != Account::default() {
             h2 { (text!(visit, "portal-report-text-title")) }
@@ -177,7 +177,7 @@ fn written(visit: &Visit, report: &Report, account: &Account) -> Markup {
     }
 }
 
-fn history(visit: &Visit, catalog: &Catalog, report: &Report) -> Markup {
+fn history(visit: &Visit, catalog: &Catalog, report: &Report) -> Html {
     html! {
         @if !report.updates.is_empty() {
             h2 { (text!(visit, "portal-report-history")) }
@@ -190,7 +190,7 @@ fn history(visit: &Visit, catalog: &Catalog, report: &Report) -> Markup {
     }
 }
 
-fn reopening(visit: &Visit) -> Markup {
+fn reopening(visit: &Visit) -> Html {
     html! {
         form.card method="post" {
             label {
@@ -202,7 +202,7 @@ fn reopening(visit: &Visit) -> Markup {
     }
 }
 
-fn erasing(visit: &Visit) -> Markup {
+fn erasing(visit: &Visit) -> Html {
     html! {
         form.card method="post" {
             label.fact {

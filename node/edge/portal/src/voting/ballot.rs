@@ -5,7 +5,7 @@ use axum::response::{IntoResponse as _, Redirect, Response};
 use http::StatusCode;
 use http::header::CACHE_CONTROL;
 use kvarter_voting::Ballot;
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::boxes::{self, Standing};
 use super::round::{Round, Stage};
@@ -74,7 +74,7 @@ pub(super) fn answer(visit: &Visit, round: &Round, code: &str, standing: &Standi
     (status, page).into_response()
 }
 
-fn alert(problem: Option<&str>) -> Markup {
+fn alert(problem: Option<&str>) -> Html {
     html! { @if let Some(text) = problem { p.notice.alarm role="alert" { (text) } } }
 }
 

@@ -4,7 +4,7 @@ use axum::extract::Path;
 use axum::response::IntoResponse as _;
 use kvarter_conventions::portal_store::{VOTE_BALLOTS, VOTE_OUTCOME};
 use kvarter_voting::{Outcome, Project, Tally, Verdict};
-use maud::{Markup, html};
+use maud::{Html, html};
 
 use super::frame;
 use super::round::{Round, Stage};
@@ -45,7 +45,7 @@ pub(super) async fn page(visit: Visit, Path(id): Path<String>) -> Answer {
     }))
 }
 
-fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
+fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Html {
     let Outcome { winners, voters, satisfied_voters, tallies, .. } = outcome;
     let mut losers: Vec<_> = (0..tallies.len()).filter(|index| !winners.contains(index)).collect();
     losers.sort_by_key(|index| std::cmp::Reverse(tallies[*index].votes));
@@ -75,7 +75,7 @@ fn explanation(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
     }
 }
 
-fn remainder(visit: &Visit, round: &Round, outcome: &Outcome, losers: &[usize]) -> Markup {
+fn remainder(visit: &Visit, round: &Round, outcome: &Outcome, losers: &[usize]) -> Html {
     let left = round.budget - outcome.spent;
     let would_fit = |index: &usize| outcome.tallies[*index].votes > 0 && round.projects[*index].cost <= left;
     let left = round.money(visit, left);
@@ -89,7 +89,7 @@ fn remainder(visit: &Visit, round: &Round, outcome: &Outcome, losers: &[usize]) 
     }
 }
 
-fn method(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
+fn method(visit: &Visit, round: &Round, outcome: &Outcome) -> Html {
     let share = round.money(visit, round.budget / outcome.voters as f64);
     let purse = round.money(visit, outcome.purse);
     html! {
@@ -107,7 +107,7 @@ fn method(visit: &Visit, round: &Round, outcome: &Outcome) -> Markup {
     }
 }
 
-fn card(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse: f64) -> Markup {
+fn card(visit: &Visit, round: &Round, project: &Project, tally: &Tally, purse: f64) -> Html {
     let (Verdict::Won { funds, .. } | Verdict::Lost { funds, .. }) = tally.verdict;
     html! {
         article.card.won[matches!(tally.verdict, Verdict::Won { .. })] {

@@ -219,7 +219,7 @@ fn list_in_text(text: &str) -> Option<Vec<String>> {
 
 /// The tags of a text such as `"oneway"=>"yes","lanes"=>"2"`.
 fn hstore(text: &str) -> Map<String, Value> {
-    quoted(text).chunks_exact(2).map(|pair| (pair[0].clone(), Value::from(pair[1].as_str()))).collect()
+    quoted(text).as_chunks().0.iter().map(|[key, value]| (key.clone(), Value::from(value.as_str()))).collect()
 }
 
 /// The texts between single or double quotes. A backslash escapes the next character.
