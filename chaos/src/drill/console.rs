@@ -1,5 +1,4 @@
 //! Shows the timeline on standard error while a drill runs.
-use std::convert::Infallible;
 use std::fmt::Display;
 use std::io::Write;
 use std::time::Duration;
@@ -24,7 +23,7 @@ impl Context<'_> {
         log(format_args!("{:>6}  {text}", clock(self.begin.elapsed().as_secs_f64())));
     }
 
-    pub(super) async fn show_status(self) -> Infallible {
+    pub(super) async fn show_status(self) -> ! {
         let mut ticks = interval_at(self.begin + STATUS_INTERVAL + STATUS_DELAY, STATUS_INTERVAL);
         loop {
             ticks.tick().await;

@@ -11,7 +11,6 @@ mod settings;
 #[cfg(test)]
 mod tests;
 
-use std::convert::Infallible;
 use std::io;
 use std::time::Duration;
 
@@ -162,7 +161,7 @@ Examples:
 }
 
 /// People also write a service as its kind is written, as in `harbour/water_supply`.
-fn parse_service(text: &str) -> Result<String, Infallible> {
+fn parse_service(text: &str) -> Result<String, !> {
     Ok(instance::service_name(text))
 }
 

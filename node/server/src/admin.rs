@@ -4,7 +4,6 @@
 //! Liveness depends only on this node's own progress, because a node must not be killed for a fault that a restart does
 //! not fix.
 
-use std::convert::Infallible;
 use std::fmt;
 use std::time::Duration;
 
@@ -70,7 +69,7 @@ async fn serve_connection(
 ) {
     let service = service_fn(|request: Request<hyper::body::Incoming>| {
         let response = answer(request.method(), request.uri().path(), *readiness.borrow(), liveness.is_alive(), &page);
-        std::future::ready(Ok::<_, Infallible>(response))
+        std::future::ready(Ok::<_, !>(response))
     });
     let served = http1::Builder::new()
         .timer(TokioTimer::new())

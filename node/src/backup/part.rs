@@ -2,7 +2,6 @@
 //!
 //! A stop drops the running backup, which does not exist before its manifest is written.
 
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -126,7 +125,7 @@ impl RegularBackup {
         faults
     }
 
-    async fn serve(&self, context: &Context) -> anyhow::Result<Infallible> {
+    async fn serve(&self, context: &Context) -> anyhow::Result<!> {
         let Context { connection, work, .. } = context;
         let client = connection.connect().await?;
         kvarter_kit::warn_of_admin(&client, "a backup", "backup").await;

@@ -1,7 +1,6 @@
 //! Runs the verification of the newest backup beside the regular backups, and shows its state in the part's twin. The
 //! cluster raises the alarms from that twin, so a verification that hangs or has stopped is noticed too.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -51,7 +50,7 @@ struct BackupHealth {
 
 impl VerificationOptions {
     /// Verifies the backups in `place` for as long as the part runs. `backup_interval` is the time between backups.
-    pub(super) async fn run(&self, client: &Client, place: &Place, backup_interval: Duration) -> Infallible {
+    pub(super) async fn run(&self, client: &Client, place: &Place, backup_interval: Duration) -> ! {
         // The next backup repairs damage, so the verifier looks again at least that often.
         let idle_pause = backup_interval.min(self.verify_every).min(MINUTE);
         let mut verifier: Option<Verifier> = None;

@@ -80,7 +80,7 @@ impl MqttTown {
             drop(outgoing);
             // The devices have stopped, but the client has to read on to get its acknowledgements.
             while received.recv().await.is_some() {}
-            std::future::pending::<std::convert::Infallible>().await
+            std::future::pending::<!>().await
         };
         let giving_up = async {
             stop.cancelled().await;

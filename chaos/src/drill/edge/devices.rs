@@ -1,6 +1,5 @@
 //! The devices of the drill `edge`. They speak only MQTT, with QoS 1, and their own connections to the broker never fail.
 use std::cell::RefCell;
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -114,7 +113,7 @@ impl Pump {
         Self { begin: Instant::now(), orders: RefCell::default() }
     }
 
-    pub(super) async fn run(&self, broker: &str) -> anyhow::Result<Infallible> {
+    pub(super) async fn run(&self, broker: &str) -> anyhow::Result<!> {
         let connection = MqttClient::connect(broker).await?;
         let (reports, reports_rx) = mpsc::channel(WAITING_MAX);
         let (orders, orders_rx) = mpsc::channel(WAITING_MAX);
@@ -130,7 +129,7 @@ impl Pump {
         &self,
         mut orders: mpsc::Receiver<MqttMessage>,
         reports: mpsc::Sender<MqttMessage>,
-    ) -> anyhow::Result<Infallible> {
+    ) -> anyhow::Result<!> {
         let mut ticks = interval(PUMP_INTERVAL);
         loop {
             tokio::select! {

@@ -2,7 +2,6 @@
 //!
 //! Gateway streams go through the [`Tap`]. No answer has a node's own address, so that no client finds a way around.
 use std::collections::{BTreeMap, VecDeque};
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::net::Ipv4Addr;
 use std::sync::Arc;
@@ -136,7 +135,7 @@ impl Relays {
 }
 
 impl Relay {
-    async fn answer(self, mut request: http::Request<Body>) -> Result<http::Response<Body>, Infallible> {
+    async fn answer(self, mut request: http::Request<Body>) -> Result<http::Response<Body>, !> {
         self.tap.lock().log("gateway", format_args!("calls {} at node {}", request.uri().path(), self.node));
         // TLS has verified the certificate. The node cannot see it, and gets the token instead.
         let tls = request.extensions().get::<TlsConnectInfo<TcpConnectInfo>>();
@@ -160,10 +159,10 @@ impl Relay {
 
 impl Service<http::Request<Body>> for Relay {
     type Response = http::Response<Body>;
-    type Error = Infallible;
-    type Future = BoxFuture<Self::Response, Infallible>;
+    type Error = !;
+    type Future = BoxFuture<Self::Response, !>;
 
-    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), Infallible>> {
+    fn poll_ready(&mut self, _: &mut Context<'_>) -> Poll<Result<(), !>> {
         Poll::Ready(Ok(()))
     }
 

@@ -1,6 +1,5 @@
 //! A running leader that has gone back in time. `tests/replicas/reverted_disks.rs` has the nodes that restart.
 
-use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -34,7 +33,7 @@ async fn follow(listener: TcpListener, known: RoundId) {
         let mut response = hyper::Response::new(tonic::body::Body::empty());
         *response.headers_mut() = metadata.into_headers();
         response.headers_mut().insert("content-type", "application/grpc".parse().unwrap());
-        Ok::<_, Infallible>(response)
+        Ok::<_, !>(response)
     };
     let connection = TokioIo::new(listener.accept().await.unwrap().0);
     let server = http2::Builder::new(TokioExecutor::new());

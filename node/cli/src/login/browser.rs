@@ -1,7 +1,6 @@
 //! Sends the person's browser to the page's login, and waits on a loopback port until it comes back with a code.
 
 use std::cell::RefCell;
-use std::convert::Infallible;
 use std::io::{self, Write as _};
 use std::net::Ipv4Addr;
 use std::process::{Command, Stdio};
@@ -48,7 +47,7 @@ pub(super) async fn log_in<T>(
         outcome.replace(Some(redeemed));
         response
     };
-    let service = service_fn(|request| async { Ok::<_, Infallible>(answer(request).await) });
+    let service = service_fn(|request| async { Ok::<_, !>(answer(request).await) });
     // Browsers also open connections that they never use.
     let mut connections = FuturesUnordered::new();
     let serving = async {

@@ -3,7 +3,6 @@
 //! connector.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::pin::pin;
 use std::sync::Arc;
@@ -217,7 +216,7 @@ async fn pass_orders(
     mut deliveries: Deliveries,
     directory: &Directory<'_>,
     orders: mpsc::Sender<Order>,
-) -> Result<Infallible, ApiError> {
+) -> Result<!, ApiError> {
     let mut early: Vec<(DeviceName, Delivery, OrderTrace)> = Vec::new();
     loop {
         tokio::select! {

@@ -1,7 +1,6 @@
 //! The option `--header-file` of connectors and publishers, which keeps secret HTTP headers out of command lines and
 //! configuration files. No error quotes the content of a file.
 
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::str::FromStr;
 
@@ -75,9 +74,9 @@ impl HeaderFile {
 }
 
 impl FromStr for HeaderFile {
-    type Err = Infallible;
+    type Err = !;
 
-    fn from_str(option: &str) -> Result<Self, Infallible> {
+    fn from_str(option: &str) -> Result<Self, !> {
         Ok(Self::new(option))
     }
 }

@@ -2,7 +2,6 @@
 //! refusals.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::convert::Infallible;
 use std::fmt::Display;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
@@ -302,7 +301,7 @@ impl Health {
     }
 
     /// Reports changes to the connector's twin until the gateway session fails or the twin is retired.
-    pub(crate) async fn report(&self, client: &Client, gateway: &Gateway) -> anyhow::Result<Infallible> {
+    pub(crate) async fn report(&self, client: &Client, gateway: &Gateway) -> anyhow::Result<!> {
         loop {
             let cluster = client.cluster_id();
             let is_restored = || !cluster.is_empty() && client.cluster_id() != cluster;

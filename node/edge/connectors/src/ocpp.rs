@@ -34,7 +34,6 @@ mod steering;
 mod tests;
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -308,7 +307,7 @@ async fn pass_orders(
     mut completions: mpsc::Receiver<Completion>,
     central: &Central,
     gateway: &Gateway,
-) -> Result<Infallible, ApiError> {
+) -> Result<!, ApiError> {
     loop {
         tokio::select! {
             Some(order) = orders.recv() => {

@@ -2,7 +2,6 @@
 //! connector writes to the same place.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::LazyLock;
 use std::time::Duration;
@@ -34,7 +33,7 @@ pub(crate) fn host(host: &str) -> String {
 }
 
 /// Declares the points that `current` returns, whenever they have changed.
-pub(crate) async fn declare(directory: &Directory<'_>, current: impl Fn() -> Points) -> Infallible {
+pub(crate) async fn declare(directory: &Directory<'_>, current: impl Fn() -> Points) -> ! {
     let mut declared = Points::new();
     // The devices whose points have to be declared again although they are unchanged.
     let mut unsettled = BTreeSet::new();

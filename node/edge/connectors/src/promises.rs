@@ -5,7 +5,6 @@
 //! whether it is, and how long the device gets to deliver it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -169,7 +168,7 @@ fn delivered<'k>(kind: &'k Kind, devices: &[Delivering<'_>]) -> BTreeSet<&'k str
 }
 
 /// Keeps the missing inputs in the bindings of the connector's devices up to date.
-pub(crate) async fn declare(directory: &Directory<'_>) -> Infallible {
+pub(crate) async fn declare(directory: &Directory<'_>) -> ! {
     let mut repeated_at = Instant::now();
     loop {
         sleep(CHECK_PAUSE).await;

@@ -1,7 +1,6 @@
 //! The fields of a query or of a posted form, read within limits of size, time and memory.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use axum::extract::{FromRequest, Request};
@@ -145,7 +144,7 @@ impl Form {
 
 /// The fields and files of a multipart form.
 async fn parts(pieces: Vec<Vec<u8>>, boundary: String, language: Language) -> Result<(Fields, Vec<Bytes>), Problem> {
-    let mut parts = multer::Multipart::new(futures::stream::iter(pieces).map(Ok::<_, Infallible>), boundary);
+    let mut parts = multer::Multipart::new(futures::stream::iter(pieces).map(Ok::<_, !>), boundary);
     let mut fields = Fields::default();
     let mut files = Vec::new();
     let mut text_bytes = 0;

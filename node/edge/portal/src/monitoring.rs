@@ -1,6 +1,5 @@
 //! The portal's metrics, and the port of `--admin-listen`.
 
-use std::convert::Infallible;
 use std::future::{pending, ready};
 
 use axum::response::{IntoResponse as _, Response};
@@ -67,7 +66,7 @@ pub(crate) fn count_outcome<T, E>(counter: &IntCounterVec, outcome: &Result<T, E
     counter.with_label_values(&[if outcome.is_ok() { "ok" } else { "failed" }]).inc();
 }
 
-pub(crate) async fn serve(listener: Option<TcpListener>, metrics: &Metrics) -> Infallible {
+pub(crate) async fn serve(listener: Option<TcpListener>, metrics: &Metrics) -> ! {
     let Some(listener) = listener else { pending::<!>().await };
     let mut connections = JoinSet::new();
     loop {

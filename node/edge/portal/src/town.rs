@@ -4,7 +4,6 @@
 //! time. So nothing here uses the portal's copy, and a cluster that does not answer permits nothing.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::bail;
@@ -99,7 +98,7 @@ pub(crate) async fn ask(portal: &Portal) -> Result<ClusterStatus, Problem> {
 }
 
 /// Stops using the store when a node of another town refuses `client`.
-pub(crate) async fn heed_refusals(portal: &Portal, client: &Client) -> Infallible {
+pub(crate) async fn heed_refusals(portal: &Portal, client: &Client) -> ! {
     loop {
         leave_store(portal, &client.refusal_by_other_town().await);
     }
@@ -141,7 +140,7 @@ pub(crate) fn sees_all(caller: &Caller, kind: &str) -> bool {
 }
 
 /// Uses the store again when its town is back, and logs that a restore waits.
-pub(crate) async fn watch(portal: &Portal) -> Infallible {
+pub(crate) async fn watch(portal: &Portal) -> ! {
     let mut has_waited = false;
     loop {
         sleep(POLL_PAUSE).await;

@@ -1,6 +1,5 @@
 //! What a handler knows about a request: the portal, the client, its language, and the time in the town.
 
-use std::convert::Infallible;
 use std::net::IpAddr;
 use std::sync::Arc;
 
@@ -108,9 +107,9 @@ impl Visit {
 }
 
 impl<S: Sync> FromRequestParts<S> for Visit {
-    type Rejection = Infallible;
+    type Rejection = !;
 
-    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, Infallible> {
+    async fn from_request_parts(parts: &mut Parts, _: &S) -> Result<Self, !> {
         Ok(parts.extensions.get::<Self>().expect("the server adds it to each request").clone())
     }
 }

@@ -1,6 +1,5 @@
 //! Keeps the published kinds up to date while a publisher runs, and notices when it loses a role that they need.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -39,7 +38,7 @@ impl<'a> LatestKinds<'a> {
 
     /// Fails once a role is revoked. It must run beside the source, which stands still while the target is down and the
     /// queue is full.
-    pub(crate) async fn keep_refreshing(&self) -> anyhow::Result<Infallible> {
+    pub(crate) async fn keep_refreshing(&self) -> anyhow::Result<!> {
         loop {
             sleep(REFRESH_INTERVAL).await;
             self.refresh().await?;

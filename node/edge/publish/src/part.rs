@@ -1,7 +1,6 @@
 //! A publisher as a part: a table `[publish.NAME]` of `edge.toml`, or the options of `kvarter publish`.
 
 use std::cell::RefCell;
-use std::convert::Infallible;
 use std::path::PathBuf;
 use std::time::Duration;
 
@@ -179,7 +178,7 @@ impl PublisherPart {
         let delivering = async {
             courier.run(steps_rx, || time::of(client.clock()).as_second()).await;
             // The source has ended, and reports why.
-            std::future::pending::<Infallible>().await
+            std::future::pending::<!>().await
         };
         tokio::select! {
             Err(error) = Box::pin(source.run(needs_current_values)) => return Err(error),
@@ -197,7 +196,7 @@ impl PublisherPart {
     }
 }
 
-async fn keep_storing(store: &BookmarkStore<'_>, bookmark: &RefCell<Bookmark>) -> anyhow::Result<Infallible> {
+async fn keep_storing(store: &BookmarkStore<'_>, bookmark: &RefCell<Bookmark>) -> anyhow::Result<!> {
     loop {
         sleep(STORE_INTERVAL).await;
         let acknowledged = bookmark.borrow().clone();

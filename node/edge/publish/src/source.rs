@@ -5,7 +5,6 @@
 //! current, and are sent. So no older value follows a newer one, and readings keep flowing during the start.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_api::v1::{Fact, Position, Twin, TwinFilter, fact};
@@ -115,7 +114,7 @@ impl<'a> ReadingSource<'a> {
         }
     }
 
-    pub(crate) async fn run(mut self, needs_current_values: bool) -> anyhow::Result<Infallible> {
+    pub(crate) async fn run(mut self, needs_current_values: bool) -> anyhow::Result<!> {
         self.needs_current_values = needs_current_values;
         loop {
             if self.needs_current_values {

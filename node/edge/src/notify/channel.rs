@@ -1,6 +1,5 @@
 //! Keeps one receiver up to date: sends what its ledger lacks, and retries with backoff.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_conventions::Backoff;
@@ -87,7 +86,7 @@ impl<'a> Channel<'a> {
     }
 
     /// Ends only if the output cannot be written.
-    pub(super) async fn run(mut self, mut views: watch::Receiver<View>) -> anyhow::Result<Infallible> {
+    pub(super) async fn run(mut self, mut views: watch::Receiver<View>) -> anyhow::Result<!> {
         loop {
             views.changed().await?;
             let began = Instant::now();

@@ -3,7 +3,6 @@
 //! A loop of its own reads them. A message goes without whatever is missing, and has names instead of titles.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::tz::TimeZone;
@@ -97,7 +96,7 @@ pub(super) async fn follow(
     mut wanted: watch::Receiver<Wanted>,
     glossary: &watch::Sender<Glossary>,
     log: Log,
-) -> anyhow::Result<Infallible> {
+) -> anyhow::Result<!> {
     let mut refreshed: Option<Instant> = None;
     let mut is_failing = false;
     loop {

@@ -1,6 +1,5 @@
 //! Regular requests to a monitor outside of the cluster, which alerts when they stop.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -20,7 +19,7 @@ pub(super) async fn run(
     mut view: watch::Receiver<View>,
     outcomes: &Outcomes<'_>,
     log: Log,
-) -> anyhow::Result<Infallible> {
+) -> anyhow::Result<!> {
     let Some(monitor) = monitor else { return std::future::pending().await };
     loop {
         view.changed().await?;

@@ -4,7 +4,6 @@
 //! configuration. The notifier logs it instead, and writes it to the receiver's record, where it raises an alarm.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_api::v1::ListTwinsRequest;
@@ -76,7 +75,7 @@ pub(super) async fn follow(
     receivers: &[&Receiver],
     known: &watch::Sender<Problems>,
     log: Log,
-) -> anyhow::Result<Infallible> {
+) -> anyhow::Result<!> {
     loop {
         // The watcher reports a cluster that does not answer.
         if let Ok(found) = problems(client, receivers).await {

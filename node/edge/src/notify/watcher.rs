@@ -1,7 +1,6 @@
 //! Polls the cluster for all channels: reads the alarms, maintains the leases, and detects outages.
 
 use std::collections::{BTreeMap, VecDeque};
-use std::convert::Infallible;
 use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
@@ -176,7 +175,7 @@ impl<'a> Watcher<'a> {
     }
 
     /// Ends only if the client profile is unusable, or the output or `dir` cannot be written.
-    pub(super) async fn run(&mut self, connection: &ConnectionArguments, dir: &Path) -> anyhow::Result<Infallible> {
+    pub(super) async fn run(&mut self, connection: &ConnectionArguments, dir: &Path) -> anyhow::Result<!> {
         let client = self.connect(connection, dir).await?;
         self.client = Some(client.clone());
         let orders = watch::Sender::default();

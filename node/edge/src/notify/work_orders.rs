@@ -1,6 +1,5 @@
 //! Reads work orders in the form of alarms, so that ledgers, leases and retries apply to both.
 
-use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -26,11 +25,7 @@ const POLL_INTERVAL: Duration = Duration::from_secs(5);
 pub(super) type WorkOrders = Option<Arc<[Alarm]>>;
 
 /// Work orders are in all shards, so they have a loop of their own, which cannot delay alarms.
-pub(super) async fn follow(
-    client: &Client,
-    orders: &watch::Sender<WorkOrders>,
-    log: Log,
-) -> anyhow::Result<Infallible> {
+pub(super) async fn follow(client: &Client, orders: &watch::Sender<WorkOrders>, log: Log) -> anyhow::Result<!> {
     let mut is_failing = false;
     loop {
         let selection = TwinSelection { kind: Some(KIND.to_owned()), ..TwinSelection::default() };

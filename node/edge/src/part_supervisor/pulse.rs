@@ -2,7 +2,6 @@
 //!
 //! Checks are counted, not time, so a process that was suspended as a whole does not hang.
 
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, OnceLock};
@@ -35,7 +34,7 @@ impl ThreadPulse {
     }
 
     /// Each beat also passes through a task, since the part may have worker threads.
-    pub(super) async fn beat(&self) -> Infallible {
+    pub(super) async fn beat(&self) -> ! {
         let mut pauses = JoinSet::new();
         loop {
             self.beats.fetch_add(1, Ordering::Relaxed);

@@ -1,6 +1,5 @@
 //! Reads and writes one part's twin with that part's credential, and creates the twin if it is missing.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -26,7 +25,7 @@ pub(super) struct TwinClient {
 struct Connected {
     client: Client,
     /// Gives the client a renewed certificate or authority.
-    _following: JoinSet<Infallible>,
+    _following: JoinSet<!>,
 }
 
 impl TwinClient {

@@ -1,7 +1,6 @@
 //! Ends the process if the runtime of its supervisors hangs. Its parts could then never regain their leases, and a pod
 //! of the edge has no port for a probe.
 
-use std::convert::Infallible;
 use std::io;
 use std::sync::mpsc::{Receiver, RecvTimeoutError, sync_channel};
 use std::thread::Builder;
@@ -15,7 +14,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 const HANG_CHECKS: u32 = 30;
 
 /// The process ends unless the returned future is polled or dropped. The guard's thread ends with the future.
-pub(super) fn start() -> io::Result<impl Future<Output = Infallible>> {
+pub(super) fn start() -> io::Result<impl Future<Output = !>> {
     let (beats_tx, beats) = sync_channel(1);
     Builder::new().name("guard".to_owned()).spawn(move || {
         if finds_hang(&beats, CHECK_INTERVAL) {

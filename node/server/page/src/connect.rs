@@ -7,7 +7,6 @@
 mod error;
 pub(crate) mod json;
 
-use std::convert::Infallible;
 use std::future::{pending, ready};
 use std::io::Write as _;
 use std::time::Duration;
@@ -285,7 +284,7 @@ fn call_of<M>(message: M, requester: &Requester, received: &HeaderMap) -> tonic:
 
 fn stream_of(format: Format, frames: impl futures::Stream<Item = Bytes> + Send + 'static) -> Response {
     let media = if format == Format::Json { JSON_STREAM } else { PROTO_STREAM };
-    let mut response = crate::answer(StatusCode::OK, media, Body::from_stream(frames.map(Ok::<_, Infallible>)));
+    let mut response = crate::answer(StatusCode::OK, media, Body::from_stream(frames.map(Ok::<_, !>)));
     response.headers_mut().insert("connect-content-encoding", HeaderValue::from_static("gzip"));
     // Otherwise nginx holds messages back until its buffer is full.
     response.headers_mut().insert("x-accel-buffering", HeaderValue::from_static("no"));

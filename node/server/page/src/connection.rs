@@ -2,7 +2,6 @@
 //!
 //! A connection is idle while no request is being answered. A stream counts as a request however quiet it is.
 
-use std::convert::Infallible;
 use std::pin::pin;
 use std::time::Duration;
 
@@ -36,7 +35,7 @@ where
     let service = service_fn(move |request: Request<Incoming>| {
         let open = OpenRequest::new(requests_tx.clone());
         let response = answer(request.map(Body::new));
-        async move { Ok::<_, Infallible>(response.await.map(|body| open.until_end_of(body))) }
+        async move { Ok::<_, !>(response.await.map(|body| open.until_end_of(body))) }
     });
     let mut http = auto::Builder::new(TokioExecutor::new());
     http.http2().timer(TokioTimer::new()).keep_alive_interval(PING_INTERVAL).keep_alive_timeout(PING_INTERVAL);
@@ -107,7 +106,7 @@ mod tests {
     async fn answer(request: Request<Body>) -> Response {
         let late = stream::once(async {
             sleep(QUIET).await;
-            Ok::<_, Infallible>("late")
+            Ok::<_, !>("late")
         });
         Response::new(if request.uri().path() == "/quiet" { Body::from_stream(late) } else { Body::from("now") })
     }

@@ -5,7 +5,6 @@
 //! backup is empty. If the store does not delete it at the end, it gets some content instead, so that later backups do
 //! not wait for a backup that has ended.
 
-use std::convert::Infallible;
 use std::future::poll_fn;
 use std::task::Poll;
 use std::time::Duration;
@@ -46,7 +45,7 @@ impl<'a> Marker<'a> {
         }
     }
 
-    async fn keep_renewing(&self) -> Infallible {
+    async fn keep_renewing(&self) -> ! {
         loop {
             let renewed = Instant::now();
             // There is deliberately no timer here: only progress of the work wakes this task. Otherwise a hanging

@@ -1,7 +1,6 @@
 //! Reads the names of kinds and the labels that people type, in options and in the tables of `edge.toml`.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 
 /// The name of the kind: users also write `Hot spots` or `hot-spots` for `hot_spots`.
 pub fn kind_name(typed: &str) -> String {
@@ -9,7 +8,7 @@ pub fn kind_name(typed: &str) -> String {
 }
 
 /// Like [`kind_name`], as a parser of arguments.
-pub fn parse_kind_name(typed: &str) -> Result<String, Infallible> {
+pub fn parse_kind_name(typed: &str) -> Result<String, !> {
     Ok(kind_name(typed))
 }
 

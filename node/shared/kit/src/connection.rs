@@ -1,6 +1,5 @@
 //! The nodes to call, and the certificate to use: from options, the environment, a client profile, or `edge.toml`.
 
-use std::convert::Infallible;
 use std::fmt;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
@@ -149,7 +148,7 @@ impl ConnectionArguments {
 
     /// Lets `client` use certificates and tokens that are renewed while a command runs, and later clients use the nodes
     /// that it finds.
-    pub async fn follow_certificate(&self, client: &Client) -> Infallible {
+    pub async fn follow_certificate(&self, client: &Client) -> ! {
         let mut used = client.config().tls.clone();
         loop {
             sleep(RENEWAL_PAUSE).await;

@@ -1,6 +1,5 @@
 //! Accepts and serves HTTP/1.1 connections, with or without TLS. The caller limits their number.
 
-use std::convert::Infallible;
 use std::error::Error;
 use std::net::SocketAddr;
 use std::pin::pin;
@@ -55,7 +54,7 @@ pub async fn serve<B, A>(
         },
         None => Box::new(tcp),
     };
-    let service = service_fn(|request| answer(request).map(Ok::<_, Infallible>));
+    let service = service_fn(|request| answer(request).map(Ok::<_, !>));
     let mut http = http1::Builder::new();
     // With `writev`, a body is not copied, and is dropped once it is sent.
     http.timer(TokioTimer::new()).header_read_timeout(IDLE_TIMEOUT).max_buf_size(head_bytes_max).writev(true);

@@ -2,7 +2,6 @@
 //!
 //! Another town's nodes count as an outage. A program that ended instead would be restarted, and take that town for its own.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_api::{ApiError, Client};
@@ -21,7 +20,7 @@ pub async fn adopt(client: &Client) -> Result<String, ApiError> {
 }
 
 /// Logs why `client` waits, as long as another town answers.
-pub async fn log_refusals(client: &Client) -> Infallible {
+pub async fn log_refusals(client: &Client) -> ! {
     loop {
         log(format_args!("waiting: {}", client.refusal_by_other_town().await));
         sleep(LOG_PAUSE).await;

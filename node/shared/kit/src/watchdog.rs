@@ -1,6 +1,5 @@
 //! Feeds systemd's watchdog, by the protocol of `sd_notify(3)`.
 
-use std::convert::Infallible;
 use std::io;
 use std::os::unix::net::{SocketAddr, UnixDatagram};
 use std::time::Duration;
@@ -12,14 +11,14 @@ use crate::log;
 const FEED_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Feeds the unit's watchdog whenever `is_alive`, if it has one. Poll it on the runtime that does the work.
-pub async fn feed(is_alive: impl Fn() -> bool) -> Infallible {
+pub async fn feed(is_alive: impl Fn() -> bool) -> ! {
     match std::env::var("NOTIFY_SOCKET") {
         Ok(socket) if std::env::var_os("WATCHDOG_USEC").is_some() => feed_at(&socket, is_alive).await,
         _ => std::future::pending().await,
     }
 }
 
-async fn feed_at(name: &str, is_alive: impl Fn() -> bool) -> Infallible {
+async fn feed_at(name: &str, is_alive: impl Fn() -> bool) -> ! {
     // It stays open, since an overloaded process may have no file descriptor left.
     let socket = UnixDatagram::unbound().and_then(|socket| socket.set_nonblocking(true).map(|()| socket));
     let send = || socket.as_ref().map_err(io::Error::kind)?.send_to_addr(b"WATCHDOG=1", &address(name)?);

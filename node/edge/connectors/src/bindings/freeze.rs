@@ -4,7 +4,6 @@
 //! A person takes a frozen connector for stopped, and gives its plants to another one. When it wakes, its timers are overdue,
 //! so it would release those plants or feed their watchdogs before it has learnt of that.
 
-use std::convert::Infallible;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::{Duration, SystemTime};
 
@@ -37,7 +36,7 @@ impl FreezeGuard {
     }
 
     /// Keeps a process that is merely idle from counting as frozen.
-    pub(crate) async fn keep_ticking(&self) -> Infallible {
+    pub(crate) async fn keep_ticking(&self) -> ! {
         loop {
             drop(self.times());
             sleep(TICK).await;

@@ -1,7 +1,6 @@
 //! Reads the devices that are bound to a connector, and reads them again when a binding in the city has changed.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
@@ -88,7 +87,7 @@ impl BindingWatch {
     }
 
     /// Sends each new listing to `listings`. A failed check is left to the next one, since other tasks report outages.
-    pub(crate) async fn run(mut self, directory: &Directory<'_>, listings: mpsc::Sender<Vec<BoundTwin>>) -> Infallible {
+    pub(crate) async fn run(mut self, directory: &Directory<'_>, listings: mpsc::Sender<Vec<BoundTwin>>) -> ! {
         loop {
             sleep(CHECK_PAUSE).await;
             if directory.needs_listing.swap(false, Ordering::Relaxed) {

@@ -10,7 +10,6 @@
 //! The client writes to the cluster only while this server has the lease, and each change of the folder waits for it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
@@ -123,7 +122,7 @@ impl<'a> Watcher<'a> {
     }
 
     /// Reports each failure to the connector's twin, and tries again.
-    pub(super) async fn run(mut self) -> Infallible {
+    pub(super) async fn run(mut self) -> ! {
         let mut failures = 0;
         loop {
             self.lease.held().await;

@@ -2,7 +2,6 @@
 //!
 //! Not here: credentials, a stored session, and reconnecting.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
@@ -66,7 +65,7 @@ struct Connection {
 }
 
 impl Connection {
-    async fn publish(&self, mut messages: mpsc::Receiver<MqttMessage>) -> anyhow::Result<Infallible> {
+    async fn publish(&self, mut messages: mpsc::Receiver<MqttMessage>) -> anyhow::Result<!> {
         // Cycling through the packet ids is safe: a broker acknowledges in order, so an id is free long before it is
         // reused.
         for id in (SUBSCRIPTION_ID + 1..=u16::MAX).cycle() {
@@ -85,7 +84,7 @@ impl Connection {
         version: Version,
         silence_max: Duration,
         received: mpsc::Sender<MqttMessage>,
-    ) -> anyhow::Result<Infallible> {
+    ) -> anyhow::Result<!> {
         loop {
             let read = timeout(silence_max, packet::read(&mut socket, version)).await;
             let read = read.map_err(|_elapsed| anyhow!("it has not answered for {silence_max:?}"))?;

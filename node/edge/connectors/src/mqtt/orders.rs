@@ -6,7 +6,6 @@
 //! message.
 
 use std::cell::RefCell;
-use std::convert::Infallible;
 
 use kvarter_api::ApiError;
 use tokio::sync::{Notify, mpsc};
@@ -50,14 +49,14 @@ impl<'a> Publisher<'a> {
         self.change(|outbox| outbox.settle(id, code));
     }
 
-    pub(super) async fn take_orders(&self, orders: &mut mpsc::Receiver<Order>) -> Infallible {
+    pub(super) async fn take_orders(&self, orders: &mut mpsc::Receiver<Order>) -> ! {
         while let Some(order) = orders.recv().await {
             self.change(|outbox| outbox.accept(order.delivery, order.trace));
         }
         std::future::pending().await
     }
 
-    pub(super) async fn follow(&self, lease: &Lease) -> Infallible {
+    pub(super) async fn follow(&self, lease: &Lease) -> ! {
         loop {
             lease.lost().await;
             self.change(|outbox| outbox.withholds_commands = true);
@@ -67,11 +66,7 @@ impl<'a> Publisher<'a> {
     }
 
     /// Publishes the outbox on one connection. The broker accepts at most `receive_maximum` unacknowledged messages.
-    pub(super) async fn publish(
-        &self,
-        outgoing: &mpsc::Sender<Outgoing>,
-        receive_maximum: u16,
-    ) -> anyhow::Result<Infallible> {
+    pub(super) async fn publish(&self, outgoing: &mpsc::Sender<Outgoing>, receive_maximum: u16) -> anyhow::Result<!> {
         loop {
             self.directory.freeze_guard.wait_until_checked().await;
             let turn = self.outbox.borrow_mut().next_turn(receive_maximum.min(IN_FLIGHT_MAX));
@@ -87,7 +82,7 @@ impl<'a> Publisher<'a> {
         }
     }
 
-    pub(super) async fn keep_answering(&self) -> Result<Infallible, ApiError> {
+    pub(super) async fn keep_answering(&self) -> Result<!, ApiError> {
         loop {
             self.answer().await?;
             self.has_answers.notified().await;

@@ -3,7 +3,6 @@
 //!
 //! [`crate::overrides`] decides what a record contains. The alarm of an override comes from the device's `plantStatus`.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_api::DeviceName;
@@ -24,7 +23,7 @@ const REFUSAL_PAUSE: Duration = Duration::from_secs(30);
 const OVERRIDDEN: &str = "overridden";
 const CAUSE: &str = "the device no longer reports the held value; when the site agrees, run `kvarter twin confirm`";
 
-pub(super) async fn keep_current(directory: &Directory<'_>, publisher: &Publisher<'_>, lease: &Lease) -> Infallible {
+pub(super) async fn keep_current(directory: &Directory<'_>, publisher: &Publisher<'_>, lease: &Lease) -> ! {
     let mut notes_due_at = Instant::now();
     loop {
         sleep(CHECK_PAUSE).await;

@@ -3,7 +3,6 @@
 //! message.
 
 use std::cell::RefCell;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail, ensure};
@@ -104,7 +103,7 @@ pub(super) async fn run(
         try_join(session.read(&mut reading, version, silence_max, receipts), acknowledge(receipts_rx, &outgoing))
             .await?;
         outgoing.send(Outgoing::Disconnect).await?;
-        std::future::pending::<anyhow::Result<Infallible>>().await
+        std::future::pending::<anyhow::Result<!>>().await
     };
     let publishing = async {
         may_publish.await;
@@ -273,7 +272,7 @@ async fn next_packet(
     Err(ended.into())
 }
 
-async fn warn_of_silence(health: &Health, mapping: &Mapping) -> Infallible {
+async fn warn_of_silence(health: &Health, mapping: &Mapping) -> ! {
     sleep(FIRST_MESSAGE_WAIT).await;
     if !health.has_counted_messages() {
         let warning = format!(

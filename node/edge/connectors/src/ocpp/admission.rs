@@ -1,7 +1,6 @@
 //! Upgrades a TCP connection to a WebSocket: identifies the station, authenticates it, and negotiates the OCPP version.
 
 use std::collections::HashMap;
-use std::convert::Infallible;
 use std::future::ready;
 use std::sync::OnceLock;
 
@@ -109,7 +108,7 @@ impl Gate {
                     error.response()
                 }
             };
-            ready(Ok::<_, Infallible>(response))
+            ready(Ok::<_, !>(response))
         });
         let mut http = http1::Builder::new();
         // Send header names in title case, because some small HTTP clients compare them case-sensitively.

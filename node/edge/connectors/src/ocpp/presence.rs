@@ -2,7 +2,6 @@
 //!
 //! The twins' built-in connectivity cannot show this, because it reflects the connector's stream to the cluster.
 
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::future::try_join_all;
@@ -48,7 +47,7 @@ impl Pings {
     }
 }
 
-pub(super) async fn report_offline(central: &Central, directory: &Directory<'_>) -> anyhow::Result<Infallible> {
+pub(super) async fn report_offline(central: &Central, directory: &Directory<'_>) -> anyhow::Result<!> {
     let started = Instant::now();
     let started_at = central.intake.now();
     let mut swept_at = started;

@@ -2,7 +2,6 @@
 //! wait while the cluster is unavailable.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
@@ -85,7 +84,7 @@ impl Records {
         Ok((records, reads_rx))
     }
 
-    pub(super) async fn run(&self, reads: mpsc::Receiver<TwinRead>) -> Result<Infallible, ApiError> {
+    pub(super) async fn run(&self, reads: mpsc::Receiver<TwinRead>) -> Result<!, ApiError> {
         tokio::select! {
             failed = self.read_all(reads) => failed,
             never = self.clear_failures() => Ok(never),
@@ -93,7 +92,7 @@ impl Records {
         }
     }
 
-    async fn read_all(&self, mut reads: mpsc::Receiver<TwinRead>) -> Result<Infallible, ApiError> {
+    async fn read_all(&self, mut reads: mpsc::Receiver<TwinRead>) -> Result<!, ApiError> {
         let mut round = Vec::new();
         loop {
             reads.recv_many(&mut round, READS_PER_CALL).await;
@@ -106,7 +105,7 @@ impl Records {
         }
     }
 
-    async fn clear_failures(&self) -> Infallible {
+    async fn clear_failures(&self) -> ! {
         loop {
             self.health.succeed();
             sleep(FAILURE_KEPT).await;
@@ -114,7 +113,7 @@ impl Records {
     }
 
     /// Sends the renewals of used cards, so that no station waits for one. A card's next use repeats one that has failed.
-    async fn renew_cards(&self) -> Infallible {
+    async fn renew_cards(&self) -> ! {
         loop {
             self.has_renewals.notified().await;
             let renewals = std::mem::take(&mut *self.renewals.lock().await);

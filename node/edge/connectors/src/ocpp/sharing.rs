@@ -4,7 +4,6 @@
 //! again. So the connector that a station is connected to claims the station's twins back whenever their connectivity
 //! changes.
 
-use std::convert::Infallible;
 use std::time::SystemTime;
 
 use jiff::Timestamp;
@@ -24,12 +23,9 @@ use crate::directory::Directory;
 pub(super) const CLAIMS_QUEUED: usize = 1_000;
 
 /// A request to attach a twin to this connector. The sender is dropped once that is done.
-pub(super) type Claim = (DeviceName, oneshot::Sender<Infallible>);
+pub(super) type Claim = (DeviceName, oneshot::Sender<!>);
 
-pub(super) async fn claim_all(
-    mut claims: mpsc::Receiver<Claim>,
-    directory: &Directory<'_>,
-) -> Result<Infallible, ApiError> {
+pub(super) async fn claim_all(mut claims: mpsc::Receiver<Claim>, directory: &Directory<'_>) -> Result<!, ApiError> {
     let mut round: Vec<Claim> = Vec::new();
     loop {
         claims.recv_many(&mut round, CLAIMS_QUEUED).await;

@@ -7,7 +7,6 @@
 mod limits;
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use anyhow::Context as _;
@@ -81,7 +80,7 @@ impl<'a> Steering<'a> {
         Self { link, replies, profiles: StationProfiles::default(), ignores_reads: false, followed: BTreeSet::new() }
     }
 
-    pub(super) async fn run(mut self) -> anyhow::Result<Infallible> {
+    pub(super) async fn run(mut self) -> anyhow::Result<!> {
         let station = &self.link.station;
         if self.link.central.is_shared && station.twins().is_empty() {
             self.link.find_outlets().await?;

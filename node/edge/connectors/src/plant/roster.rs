@@ -1,7 +1,6 @@
 //! Decides which devices the connector serves: lists their twins, and assigns each an address and a mapping.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::{Duration, SystemTime};
@@ -106,7 +105,7 @@ pub(crate) async fn watch<P: Protocol>(
     district: Option<&str>,
     directory: &Directory<'_>,
     listings: mpsc::Sender<Listing>,
-) -> Infallible {
+) -> ! {
     let mut known = BTreeSet::new();
     let mut steering_cluster = None;
     loop {

@@ -3,7 +3,6 @@
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_api::v1::PlantRecord;
@@ -100,7 +99,7 @@ impl Uplink<'_> {
         self.records.borrow_mut().insert(name.clone(), record);
     }
 
-    pub(super) async fn store_records(&self) -> Infallible {
+    pub(super) async fn store_records(&self) -> ! {
         loop {
             sleep(RECORD_PAUSE).await;
             self.send_records().await;
@@ -118,10 +117,7 @@ impl Uplink<'_> {
         self.records.borrow_mut().retain(|name, record| records.get(name) != Some(record));
     }
 
-    pub(super) async fn answer_commands(
-        &self,
-        mut results: mpsc::Receiver<CommandResult>,
-    ) -> Result<Infallible, ApiError> {
+    pub(super) async fn answer_commands(&self, mut results: mpsc::Receiver<CommandResult>) -> Result<!, ApiError> {
         loop {
             let (command, result) = results.recv().await.expect("the uplink has a sender");
             self.directory.gateway.complete(&command, result).await?;

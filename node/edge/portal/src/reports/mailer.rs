@@ -4,7 +4,6 @@
 //! it, so several portals send it once. A mail has only the town's own words, never a citizen's.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::path::Path;
 use std::time::Duration;
 
@@ -109,7 +108,7 @@ fn mailbox(email: &str) -> String {
     format!("{}@{domain}", user.split('+').next().unwrap_or_default()).replace('.', "").to_lowercase()
 }
 
-pub(crate) async fn run(portal: &Portal) -> Infallible {
+pub(crate) async fn run(portal: &Portal) -> ! {
     loop {
         sleep(if portal.mail.is_some() { ROUND_PAUSE } else { IDLE_PAUSE }).await;
         // `City` has logged a failure, and the next round finds what is left.

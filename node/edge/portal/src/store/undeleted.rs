@@ -3,7 +3,6 @@
 //! Nothing is retried here. The code that wants a file deleted tries again, and first checks that this is still right.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_api::v1::NotePortalStoreRequest;
@@ -63,7 +62,7 @@ impl Undeleted {
 }
 
 /// Shows the files whose deletion keeps failing in a metric and in the log, and tells the cluster, which raises an alarm.
-pub(crate) async fn watch(portal: &Portal) -> Infallible {
+pub(crate) async fn watch(portal: &Portal) -> ! {
     let store = &portal.store;
     let place_id: String = secret::digest([store.place.as_str()]).chars().take(PLACE_ID_CHARS).collect();
     let mut claimed_since = Instant::now();

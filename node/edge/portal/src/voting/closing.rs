@@ -5,7 +5,6 @@
 //! refuses late ballots before that, and stores nothing about it.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::convert::Infallible;
 use std::time::Duration;
 
 use futures::future::try_join_all;
@@ -43,7 +42,7 @@ impl Listed for StoredBox {
     }
 }
 
-pub(crate) async fn run(portal: &Portal) -> Infallible {
+pub(crate) async fn run(portal: &Portal) -> ! {
     let mut handled = BTreeMap::new();
     loop {
         sleep(POLL_PAUSE).await;

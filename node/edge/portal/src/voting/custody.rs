@@ -2,7 +2,6 @@
 //! The service `ideas` opens a round only once this module has written that its key will be sealed, or need not be.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -46,7 +45,7 @@ pub(super) async fn with_key(portal: &Portal, round: &Round) -> Result<Round, Pr
     Ok(round)
 }
 
-pub(crate) async fn run(portal: &Portal) -> Infallible {
+pub(crate) async fn run(portal: &Portal) -> ! {
     let mut checks = BTreeMap::<String, Check>::new();
     loop {
         sleep(POLL_PAUSE).await;

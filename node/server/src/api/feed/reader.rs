@@ -1,7 +1,6 @@
 //! Reads the feed of one shard for one subscriber: retries, gaps, and the time limit for a slow subscriber.
 
 use std::collections::BTreeSet;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use kvarter_actors::message::{self, Failure, FailureReason};
@@ -79,7 +78,7 @@ impl<'a> Reader<'a> {
         end
     }
 
-    async fn read(&mut self) -> Result<Infallible, End> {
+    async fn read(&mut self) -> Result<!, End> {
         let mut catalog = self.city.catalog();
         let mut feed = self.city.feed(self.shard, self.cursor.after());
         loop {

@@ -1,7 +1,6 @@
 //! Tests the line against loopback servers that misbehave. Each register of these servers contains its own address.
 
 use std::collections::VecDeque;
-use std::convert::Infallible;
 
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpListener;
@@ -51,7 +50,7 @@ fn reply(request: &[u8], deed: Deed) -> Vec<u8> {
 
 /// Serves one connection at a time. Like a gateway, it gives a late reply the transaction id of the request that is
 /// waiting.
-async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> Infallible {
+async fn serve(listener: &TcpListener, framing: Framing, deeds: &[Deed]) -> ! {
     let mut deeds = VecDeque::from(deeds.to_vec());
     let mut late = None;
     loop {

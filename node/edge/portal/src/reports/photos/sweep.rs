@@ -4,7 +4,6 @@
 //! photo expires, as an empty file `expiry/PHOTO.SECONDS`.
 
 use std::collections::BTreeMap;
-use std::convert::Infallible;
 use std::time::Duration;
 
 use jiff::Timestamp;
@@ -108,7 +107,7 @@ fn fate(photo: &str, owner: Option<&Owner>, noted_s: Option<i64>, terms: Terms) 
     }
 }
 
-pub(crate) async fn run(portal: &Portal) -> Infallible {
+pub(crate) async fn run(portal: &Portal) -> ! {
     loop {
         if portal.store.is_claimed() {
             // A failure is logged, and the next sweep finds what is left.
