@@ -307,9 +307,9 @@ mod tests {
         arguments: CertsArguments,
     }
 
-    fn call(dir: &Path, options: &[&str]) -> anyhow::Result<ExitCode> {
+    fn call(dir: &Path, options: &[&str]) -> anyhow::Result<()> {
         let line = ["certs", dir.to_str().unwrap()].into_iter().chain(options.iter().copied());
-        Line::try_parse_from(line)?.arguments.run()
+        Line::try_parse_from(line)?.arguments.run().map(drop)
     }
 
     fn read(dir: &Path, file: &str) -> String {

@@ -69,7 +69,7 @@ mod tests {
     #[test]
     fn every_command_has_a_manual_page_with_its_options() {
         let dir = tempfile::tempdir().unwrap();
-        ManPagesArguments { dir: dir.path().join("man1") }.run().unwrap();
+        assert_eq!(ManPagesArguments { dir: dir.path().join("man1") }.run().unwrap(), ExitCode::SUCCESS);
         let page = |name: &str| std::fs::read_to_string(dir.path().join("man1").join(name)).unwrap();
         assert!(page("kvarter.1").contains("kvarter\\-dev(1)"));
         assert!(page("kvarter-dev.1").contains("\\-\\-replay"));
