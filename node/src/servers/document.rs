@@ -4,6 +4,7 @@ use std::os::unix::fs::{MetadataExt as _, chown};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context as _;
+use kvarter_conventions::text::decode_file;
 use kvarter_kit::file::{directory_of, replace_private_file};
 use toml::de::{DeTable, DeValue};
 use toml::{Spanned, Table, Value};
@@ -19,7 +20,10 @@ pub(super) struct Document {
 
 impl Document {
     pub(super) fn read(file: &Path) -> anyhow::Result<Self> {
-        let text = kvarter_kit::text_file::read(file)?;
+        let bytes = std::fs::read(file).with_context(|| file.display().to_string())?;
+        // The file is written again in UTF-8, and keeps the mark by which its editor recognises that.
+        let mark = if bytes.starts_with("\u{feff}".as_bytes()) { "\u{feff}" } else { "" };
+        let text = mark.to_owned() + &decode_file(bytes).with_context(|| file.display().to_string())?;
         let root: Table = text.parse().with_context(|| format!("correct {} first", file.display()))?;
         Ok(Self { file: file.to_owned(), is_changed: false, text, root: root.into() })
     }
