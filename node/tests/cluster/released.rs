@@ -5,7 +5,9 @@
 
 mod ac5f61d;
 mod b6e6a86c;
+mod first_backups;
 mod hold;
+mod killed;
 mod moves_and_repairs;
 mod schedules_and_trials;
 mod town_and_bindings;
@@ -75,9 +77,19 @@ struct Reopened {
 
 impl Reopened {
     async fn start(release: &Path, options: &[&str]) -> Self {
+        Self::start_in(unpacked(&release.join("data.tar.gz")).await, options).await
+    }
+
+    /// Starts a new cluster from an archive of backups in `node/tests/released`.
+    async fn restore(archive: &str) -> Self {
         let dir = tempfile::tempdir().unwrap();
-        unpack(&release.join("data.tar.gz"), dir.path().join(Profile::DEFAULT_FILE).parent().unwrap()).await;
-        Self::start_in(dir, options).await
+        unpack(&releases().join(archive), &dir.path().join("saved")).await;
+        let mut restore = kvarter();
+        restore.args("restore saved --data .kvarter/dev --nodes 1".split(' ')).current_dir(&dir);
+        // The restored history must not be deleted for its age.
+        let restored = restore.env("KVARTER_NODE__HISTORY__DAYS", "36500").output().await.unwrap();
+        assert!(restored.status.success(), "{restored:?}");
+        Self::start_in(dir, &["--idle"]).await
     }
 
     async fn start_in(dir: TempDir, options: &[&str]) -> Self {
@@ -117,6 +129,13 @@ impl Reopened {
         assert!(output.status.success(), "{}", output.status);
         (objects(&output.stdout), self.dir)
     }
+}
+
+/// A new directory in which `kvarter dev` finds the data of `archive`.
+async fn unpacked(archive: &Path) -> TempDir {
+    let dir = tempfile::tempdir().unwrap();
+    unpack(archive, dir.path().join(Profile::DEFAULT_FILE).parent().unwrap()).await;
+    dir
 }
 
 async fn unpack(archive: &Path, to: &Path) {

@@ -3,8 +3,7 @@
 
 use serde_json::json;
 
-use super::{Reopened, releases, unpack};
-use crate::test_harness::kvarter;
+use super::{Reopened, releases};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_handed_back() {
@@ -29,12 +28,7 @@ async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_h
 /// `backup.tar.gz` has two backups that the release took of its data, with a lamp set to 57 between them.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_backup_restores_whole() {
-    let dir = tempfile::tempdir().unwrap();
-    unpack(&releases().join("b6e6a86c/backup.tar.gz"), &dir.path().join("saved")).await;
-    let restore = kvarter().args("restore saved --data .kvarter/dev --nodes 1".split(' ')).current_dir(&dir).output();
-    let restored = restore.await.unwrap();
-    assert!(restored.status.success(), "{restored:?}");
-    let city = Reopened::start_in(dir, &["--idle"]).await;
+    let city = Reopened::restore("b6e6a86c/backup.tar.gz").await;
     assert_eq!(city.run("twin list --kind luminaire").await.len(), 480);
     assert_eq!(city.run("twin get village-0/luminaire-1").await[0]["desired"]["dimmingLevel"], 93.0);
     assert_eq!(city.run("twin get village-0/luminaire-2").await[0]["desired"]["dimmingLevel"], 57.0);

@@ -1,75 +1,68 @@
-//! Backups of towns whose upgrade was held below cluster version 12: the restored town keeps its hold, and serves once
-//! the upgrade is finished.
+//! A town whose upgrade from 0.2.0 to 0.3.0 is held at cluster version 11: it keeps its hold, and serves once the upgrade
+//! is finished. `held.tar.gz` is its folder, and `held-backup.tar.gz` its backup.
+//!
+//! While it was held, the gauge `north/well` raised an alarm, and the pump `north/lift` of the MQTT connector
+//! `north/pumps` became `quay/lift`. Version 11 has neither ids nor bindings.
 
-use std::path::Path;
-
-use kvarter_actors::Kind;
-use kvarter_cluster::{MetaBackup, VERSION_MAX};
+use kvarter_cluster::VERSION_MAX;
+use kvarter_local::start_logged;
+use kvarter_testing::eventually;
 use serde_json::Value;
 
-use super::{Reopened, releases, unpack};
+use super::{Reopened, releases, unpacked};
+use crate::connectors::mosquitto::Mosquitto;
 use crate::test_harness::kvarter;
 
-const LIST: &str = "twin list --kind luminaire";
-
-/// Adds what an older program stores for a hold whose second step, the kind's retirement, was interrupted.
-fn add_hold(backups: &Path) {
-    let hold = Kind::from_yaml("{name: upgrade_hold, description: '', source: '', attributes: []}").unwrap();
-    for piece in std::fs::read_dir(backups.join("shard-0")).unwrap() {
-        let path = piece.unwrap().path();
-        let mut meta = MetaBackup::decode(std::fs::read(&path).unwrap().into()).unwrap();
-        meta.documents.insert(hold.document_key(), hold.to_document());
-        std::fs::write(path, meta.encode()).unwrap();
-    }
+async fn twin(city: &Reopened, name: &str) -> Value {
+    city.run(&format!("twin get {name}")).await.remove(0)
 }
 
-/// Rewrites the manifests as releases without checksums wrote them, so that the backup still restores with a hold added.
-fn remove_checksums(backups: &Path) {
-    for entry in std::fs::read_dir(backups.join("manifests")).unwrap() {
-        let path = entry.unwrap().path();
-        let mut manifest: Value = serde_json::from_slice(&std::fs::read(&path).unwrap()).unwrap();
-        manifest.as_object_mut().unwrap().retain(|key, _| key != "checksum" && key != "number");
-        for piece in manifest["shards"]["0"].as_array_mut().unwrap() {
-            piece.as_object_mut().unwrap().remove("checksum");
-        }
-        std::fs::write(path, format!("{manifest:#}\n")).unwrap();
-    }
-}
+/// Restarts the town, checks that it is still held, and finishes its upgrade.
+async fn finish_after_restart(city: Reopened) -> Reopened {
+    let city = Reopened::start_in(city.stop_and_keep().await.1, &["--idle"]).await;
+    let refused = kvarter().args(["twin", "list"]).current_dir(&city.dir).output().await.unwrap();
+    let printed = String::from_utf8(refused.stderr).unwrap();
+    assert!(!refused.status.success(), "{printed}");
+    assert!(printed.contains("is held") && printed.contains("kvarter cluster upgrade finish"), "{printed}");
+    let status = city.run("cluster status").await.remove(0);
+    assert_eq!((status["cluster_version"].as_u64(), status["upgrade_held"].as_bool()), (Some(11), Some(true)));
+    assert_eq!(status["open_to_certificates"], true, "a rollback needs this role");
 
-/// All that a failing command prints.
-async fn failure(city: &Reopened, command: &str) -> String {
-    let output = kvarter().args(command.split(' ')).current_dir(&city.dir).output().await.unwrap();
-    assert!(!output.status.success(), "{command}");
-    String::from_utf8([output.stdout, output.stderr].concat()).unwrap()
+    assert_eq!(city.run("cluster upgrade finish").await[0]["cluster_version"], VERSION_MAX);
+    assert_eq!(city.run("cluster status").await[0]["upgrade_held"], false);
+    assert_eq!(twin(&city, "quay/lamp").await["desired"]["dimmingLevel"], 93.0);
+    assert_eq!(twin(&city, "quay/lift").await["reported"]["flow"]["value"], 2.0);
+    city
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_restored_old_hold_lasts_across_restarts_and_the_town_serves_once_it_is_finished() {
-    for (release, version, has_checksums) in [("b6e6a86c", 9, false), ("0.2.0", 11, true)] {
-        let dir = tempfile::tempdir().unwrap();
-        let backups = dir.path().join("saved");
-        unpack(&releases().join(release).join("backup.tar.gz"), &backups).await;
-        if has_checksums {
-            remove_checksums(&backups);
-        }
-        add_hold(&backups);
-        let arguments = "restore saved --data .kvarter/dev --nodes 1".split(' ');
-        let restored = kvarter().args(arguments).current_dir(&dir).output().await.unwrap();
-        assert!(restored.status.success(), "{restored:?}");
-        let (_, dir) = Reopened::start_in(dir, &["--idle"]).await.stop_and_keep().await;
+    finish_after_restart(Reopened::restore("0.3.0/held-backup.tar.gz").await).await.stop().await;
+}
 
-        let city = Reopened::start_in(dir, &["--idle"]).await;
-        let printed = failure(&city, LIST).await;
-        assert!(printed.contains("is held") && printed.contains("kvarter cluster upgrade finish"), "{printed}");
-        let status = city.run("cluster status").await.remove(0);
-        assert_eq!(status["cluster_version"], version);
-        assert_eq!(status["upgrade_held"], true);
+#[tokio::test(flavor = "multi_thread")]
+async fn after_an_old_hold_an_alarm_follows_its_device_and_a_moved_device_is_bound_to_its_sender() {
+    let dir = unpacked(&releases().join("0.3.0/held.tar.gz")).await;
+    let city = finish_after_restart(Reopened::start_in(dir, &["--idle"]).await).await;
 
-        assert_eq!(city.run("cluster upgrade finish").await[0]["cluster_version"], VERSION_MAX);
-        assert!(!city.run(LIST).await.is_empty());
-        assert!(city.client.kind("pump").await.unwrap().safe_state.is_empty(), "the stored kinds are renewed");
-        city.run("role grant part client:bins").await;
-        assert_eq!(city.run("cluster status").await[0]["upgrade_held"], false);
-        city.stop().await;
-    }
+    let alarm = async |attribute| twin(&city, "city/flood-north-well").await["desired"][attribute].clone();
+    let has_id = async || alarm("deviceId").await == twin(&city, "north/well").await["device_id"];
+    eventually("the alarm has the id of its device", has_id).await;
+    city.run("twin move north/well --to quay --yes").await;
+    eventually("the alarm follows", async || alarm("alertSource").await == "quay/well").await;
+
+    let broker = Mosquitto::plain_pumps(&city.dir.path().join("broker")).await;
+    let source = format!("--broker {} --client-id north --topic north/{{device}}", broker.url);
+    let arguments = format!("connect mqtt {source} --kind pump --district north --name pumps");
+    let log = city.dir.path().join("connector.log");
+    let connector = start_logged(kvarter().args(arguments.split(' ')).current_dir(&city.dir), &log).unwrap();
+    eventually("the subscription", async || broker.logged("Sending SUBACK to north\n") > 0).await;
+    assert!(broker.publish("north/lift", r#"{"flow": 3}"#).await);
+    let is_bound = async || {
+        let pump = twin(&city, "quay/lift").await;
+        pump["reported"]["flow"]["value"] == 3.0 && pump["binding"]["connector"] == "districts/north/devices/pumps"
+    };
+    eventually("the pump is bound, and has the reading", is_bound).await;
+    drop(connector);
+    city.stop().await;
 }

@@ -4,8 +4,7 @@
 use kvarter_testing::eventually;
 use serde_json::{Value, json};
 
-use super::{Reopened, releases, unpack};
-use crate::test_harness::kvarter;
+use super::{Reopened, releases};
 
 async fn twin(city: &Reopened, name: &str) -> Value {
     city.run(&format!("twin get {name}")).await.remove(0)
@@ -81,12 +80,5 @@ async fn released_moves_exchanges_repairs_and_rotas_are_kept() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_backup_with_moves_and_repairs_restores_whole() {
-    let dir = tempfile::tempdir().unwrap();
-    unpack(&releases().join("0.2.0/backup.tar.gz"), &dir.path().join("saved")).await;
-    let mut restore = kvarter();
-    restore.args("restore saved --data .kvarter/dev --nodes 1".split(' ')).current_dir(&dir);
-    // The restored history must not be deleted for its age.
-    let restored = restore.env("KVARTER_NODE__HISTORY__DAYS", "36500").output().await.unwrap();
-    assert!(restored.status.success(), "{restored:?}");
-    check(Reopened::start_in(dir, &["--idle"]).await).await;
+    check(Reopened::restore("0.2.0/backup.tar.gz").await).await;
 }

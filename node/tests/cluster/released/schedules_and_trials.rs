@@ -3,8 +3,7 @@
 
 use serde_json::json;
 
-use super::{Reopened, releases, unpack};
-use crate::test_harness::kvarter;
+use super::{Reopened, releases};
 
 async fn check(city: Reopened) {
     assert_eq!(city.run("twin get village-0/luminaire-1").await[0]["desired"]["dimmingLevel"], 93.0);
@@ -31,12 +30,5 @@ async fn released_schedules_trials_and_imports_are_kept() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_backup_with_history_restores_whole() {
-    let dir = tempfile::tempdir().unwrap();
-    unpack(&releases().join("8de8d1ff/backup.tar.gz"), &dir.path().join("saved")).await;
-    let mut restore = kvarter();
-    restore.args("restore saved --data .kvarter/dev --nodes 1".split(' ')).current_dir(&dir);
-    // The restored history must not be deleted for its age.
-    let restored = restore.env("KVARTER_NODE__HISTORY__DAYS", "36500").output().await.unwrap();
-    assert!(restored.status.success(), "{restored:?}");
-    check(Reopened::start_in(dir, &["--idle"]).await).await;
+    check(Reopened::restore("8de8d1ff/backup.tar.gz").await).await;
 }

@@ -3,8 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Reopened, releases, unpack};
-use crate::test_harness::kvarter;
+use super::{Reopened, releases};
 
 async fn one(city: &Reopened, command: &str) -> Value {
     city.run(command).await.remove(0)
@@ -38,11 +37,5 @@ async fn released_town_settings_bindings_and_roles_are_kept() {
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_released_backup_with_town_settings_and_bindings_restores_whole() {
-    let dir = tempfile::tempdir().unwrap();
-    unpack(&releases().join("0.3.0/backup.tar.gz"), &dir.path().join("saved")).await;
-    let mut restore = kvarter();
-    restore.args("restore saved --data .kvarter/dev --nodes 1".split(' ')).current_dir(&dir);
-    let restored = restore.output().await.unwrap();
-    assert!(restored.status.success(), "{restored:?}");
-    check(Reopened::start_in(dir, &["--idle"]).await).await;
+    check(Reopened::restore("0.3.0/backup.tar.gz").await).await;
 }
