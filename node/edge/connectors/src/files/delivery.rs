@@ -128,7 +128,9 @@ async fn check_names(client: &Client, names: &BTreeSet<DeviceName>) -> anyhow::R
     Ok(())
 }
 
-/// The reader's messages name the path of the copy, which means nothing to people.
+/// The reader's messages name the path of the copy, which means nothing to people. They also name the encoding as the
+/// command line does, while a connector is usually set up in `edge.toml`.
 fn without_path(message: &str, path: &str) -> String {
-    message.strip_prefix(&format!("{path}: ")).unwrap_or(message).replace(path, "the file")
+    let message = [": ", ", "].iter().find_map(|end| message.strip_prefix(&format!("{path}{end}"))).unwrap_or(message);
+    message.replace(path, "the file").replace("add --encoding ", "set the connector's `encoding` to ")
 }

@@ -44,9 +44,11 @@ async fn fault_of(folder: &Folder, file: &FolderEntry, encoding: Encoding) -> an
     anyhow::ensure!(is_readable, "its permissions do not let this user read it");
     let (name, expected) = (file.name(), encoding.name());
     if let Some(line) = malformed_line(&copy.path(), encoding)? {
+        let excel = "; for CSV files from Excel, write `encoding = \"windows-1252\"`";
+        let hint = if encoding == Encoding::default() { excel } else { "" };
         return Ok(Some(format!(
-            "that are not {expected}, such as `{name}` in line {line}: name their encoding; for CSV files from Excel, \
-             write `encoding = \"windows-1252\"`"
+            "that are not {expected}, such as `{name}` in line {line}: name their encoding{hint}. Then run this check \
+             again, which finds the files that the encoding would garble"
         )));
     }
     Ok(is_garbled_utf_8(&copy.path(), encoding)?.then(|| {
