@@ -14,6 +14,7 @@ use crate::table::Table;
 
 /// More services with the same baseline are only counted.
 const NAMED_MAX: usize = 3;
+const PERCENT: &str = "P1";
 
 const NO_RESULT: &str = "nothing yet";
 
@@ -142,6 +143,10 @@ fn result(group: &[Instance<'_>], kinds: &Kinds) -> String {
 /// heating without a plant supplies no heat, but finds installations with poor cooling.
 fn second_result(group: &[Instance<'_>], kind: &Kind, first: &str) -> Option<String> {
     let metric = kind.attributes.iter().skip_while(|attribute| attribute.name != first).nth(1)?;
+    // The shares of several districts cannot be added.
+    if metric.unit == PERCENT && group.len() > 1 {
+        return None;
+    }
     let title = metric.title.get(ENGLISH)?;
     let with_metric = Kind { headline: format!("{title}: {{{}}}", metric.name), ..kind.clone() };
     Some(headline_text(&with_metric, sum(group, &metric.name)?))

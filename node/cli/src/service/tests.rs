@@ -298,6 +298,13 @@ fn district_heating_without_a_plant_lists_its_installations_with_poor_cooling() 
 }
 
 #[test]
+fn the_percentages_of_districts_are_not_added() {
+    let services = ["a/leaks", "b/leaks"].map(|name| with_reported(twin(name, "leaks", &[]), "completeness", 100));
+    let text = list::text(&services, &kinds(), false);
+    assert!(text.contains("leaks") && !text.contains('%'), "{text}");
+}
+
+#[test]
 fn a_list_sums_the_districts_of_a_service() {
     let lighting =
         |name, mode, saved: f64| with_reported(with_reported(twin(name, "lighting", &[]), "mode", mode), "gain", saved);
