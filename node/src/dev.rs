@@ -9,7 +9,6 @@ mod home;
 mod ideas;
 mod interrupt;
 mod metrics;
-mod migration;
 mod play;
 mod portal;
 mod session;

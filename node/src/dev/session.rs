@@ -136,9 +136,6 @@ impl Session {
         let formation = observer.nodes.formed_without_removed(FORMATION_MAX);
         let Some(formed) = self.drive_until_stop(Box::pin(formation)).await? else { return Ok(None) };
         formed.with_context(|| format!("the cluster did not form; the nodes' logs are in {dir}"))?;
-        if let Some(Err(error)) = self.drive_until_stop(Box::pin(super::migration::enforce_roles(&client))).await? {
-            self.console.print(&format_args!("every certificate is still an admin: {error}"))?;
-        }
 
         let Some(play) = play else {
             self.console.print(&"the cluster has formed; it runs until Ctrl-C")?;

@@ -17,6 +17,7 @@ async fn released_roles_properties_and_imports_are_kept_and_a_held_pump_can_be_h
     let roles = city.run("role list").await;
     let vendor = roles.iter().find(|binding| binding["subject"] == "client:lamp-vendor").expect("its binding");
     assert_eq!((&vendor["role"], &vendor["districts"]), (&json!("operator"), &json!(["districts/village-1"])));
+    assert!(roles.iter().any(|binding| binding["subject"] == "certificates" && binding["role"] == "admin"));
 
     assert!(city.client.kind("pump").await.unwrap().safe_state.is_empty());
     assert_eq!(city.run("twin get w/pump").await[0]["desired"]["speed"], 80.0);
