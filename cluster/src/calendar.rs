@@ -24,8 +24,8 @@
 //! within a day of it are confirmed, and renew the record. If they are more than a day ahead of it, the cluster time
 //! follows them, but the confirmed time waits for three days of running time or for an operator. If they are more than
 //! a day behind it, the cluster time does not follow until an operator confirms, because data stamped with such a time
-//! would look expired once the clocks were corrected (`calendar/record.rs`). From cluster version 11 on, the meta
-//! group's leader stores the record about once a minute (`cluster/timekeeping.rs`).
+//! would look expired once the clocks were corrected (`calendar/record.rs`). The meta group's leader stores the record
+//! about once a minute (`cluster/timekeeping.rs`).
 //!
 //! # Invariants
 //!

@@ -42,7 +42,6 @@ pub struct DutyPlan {
     pub swaps: Vec<PlannedSwap>,
     /// The code of the country whose public holidays count while the town's calendar is empty; may be empty.
     pub country: String,
-    /// Left out while it is empty, since release 0.2.0 refuses a plan with this field.
     #[serde(skip_serializing_if = "Selection::is_empty")]
     pub selection: Selection,
 }

@@ -30,8 +30,8 @@ impl FoundLives {
 }
 
 impl City {
-    /// Returns the devices that have or had each of `names`. Needs cluster version 12. With a `consistency` that allows
-    /// stale reads, this works while shards have no leader.
+    /// Returns the devices that have or had each of `names`. With a `consistency` that allows stale reads, this works
+    /// while shards have no leader.
     pub fn bearers(
         &self,
         names: BTreeSet<String>,
@@ -85,8 +85,8 @@ impl City {
         Ok(found)
     }
 
-    /// Returns the lives of those `ids` that exist. Needs cluster version 12. An id does not say where its device is, so
-    /// all shards are asked. A shard that fails causes an error only if some id was not found elsewhere.
+    /// Returns the lives of those `ids` that exist. An id does not say where its device is, so all shards are asked.
+    /// A shard that fails causes an error only if some id was not found elsewhere.
     pub fn lives(
         &self,
         ids: BTreeSet<DeviceId>,
@@ -115,8 +115,7 @@ impl City {
         })
     }
 
-    /// Returns a page of the retired devices of `shard`, and the request for the next page if there may be one. Needs
-    /// cluster version 12.
+    /// Returns a page of the retired devices of `shard`, and the request for the next page if there may be one.
     pub async fn retired_lives(
         &self,
         shard: ShardId,

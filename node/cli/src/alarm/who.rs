@@ -124,7 +124,7 @@ fn warning(receiver: &AlarmReceiver) -> Option<String> {
     } else if !receiver.error.is_empty() {
         Some(format!("delivery fails: {}", receiver.error))
     } else if receiver.severity.is_empty() {
-        Some("its notifier is of an earlier release or cannot read all alarms, so this answer may be wrong".to_owned())
+        Some("its notifier cannot read all alarms, so this answer may be wrong".to_owned())
     } else if !receiver.selection_problem.is_empty() {
         Some(receiver.selection_problem.clone())
     } else {

@@ -14,7 +14,6 @@ macro_rules! names {
 pub(crate) fn text(kind: &Kind) -> String {
     let json = json::kind(kind);
     let fields = |names: &[&str]| names.iter().map(|name| format!("{name}: {}\n", json[name])).collect::<String>();
-    // Earlier releases refuse a file with this field.
     let system = if kind.system.is_empty() { String::new() } else { fields(&["system"]) };
     format!(
         "{}{system}class: {}\nattributes:{}\ncommands:{}\ninputs:{}\n{}",

@@ -19,7 +19,7 @@ use super::receiver::Receiver;
 use crate::record::records;
 
 const RENEWAL_S: i64 = 5;
-/// With a poll and a call to a lost node, another notifier delivers within 30 s. Earlier releases renew every 10 s.
+/// With a poll and a call to a lost node, another notifier delivers within 30 s.
 const LEASE_S: i64 = 20;
 /// After this time another notifier tries a receiver that fails, since the cause may be the holder's own network.
 const FAILING_TURN_S: i64 = 60;

@@ -29,7 +29,7 @@ pub(crate) const PERSONAL_AGE_MAX_S: i64 = 30 * 24 * 3600;
 const PASS_S: i64 = 15 * 60;
 /// How often a node takes over the used links of the others.
 const SYNC_INTERVAL: Duration = Duration::from_millis(250);
-/// How long a browser waits until the other nodes know that its link is used. Older programs never confirm that.
+/// How long a browser waits until the other nodes know that its link is used.
 const CONFIRMATION_WAIT: Duration = Duration::from_secs(5);
 
 /// Of Ed25519.

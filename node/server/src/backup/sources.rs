@@ -74,7 +74,7 @@ impl Listing {
         // most up to date.
         let Some((index, listed)) = answers.rev().max_by_key(|(_, listed)| entries(listed)) else {
             let cause = failure.unwrap_or_default();
-            bail!("no node lists the files of {}, which earlier releases cannot: {cause}", ShardId(shard));
+            bail!("no node lists the files of {}: {cause}", ShardId(shard));
         };
         replicas.swap(0, index);
         Ok(Self { shard, replicas, listed })

@@ -12,9 +12,8 @@ use crate::api::caller::Caller;
 use crate::api::status;
 use crate::api::twins::list;
 
-/// Returns `rota` with the selection to store. A request without one keeps the `old` selection, because clients of
-/// release 0.2.0 drop the field when they change a rota. An unchanged selection is not checked again, so that a kind that
-/// has been removed does not block a swap.
+/// Returns `rota` with the selection to store. A request without one keeps the `old` selection. An unchanged
+/// selection is not checked again, so that a kind that has been removed does not block a swap.
 pub(super) async fn settle(caller: &Caller, mut rota: Rota, old: &Selection) -> Result<Rota, Status> {
     if rota.selection.is_none() {
         rota.selection = selection_to_public(old.clone());
