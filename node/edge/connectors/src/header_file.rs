@@ -12,7 +12,7 @@ use crate::key_error::at_key;
 
 pub(crate) const KEY: &str = "header_file";
 
-#[derive(Debug, clap::Args)]
+#[derive(Clone, Debug, clap::Args)]
 pub struct HeaderFiles {
     /// File with headers to send, one on each line, such as `X-Api-Key: KEY`. With NAME=FILE, the file has only the value
     /// of that header. Repeat it for more

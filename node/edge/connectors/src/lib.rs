@@ -35,6 +35,7 @@ mod modbus;
 mod mqtt;
 mod named_points;
 mod naming;
+mod oauth;
 mod observation;
 mod ocpp;
 mod opcua;
@@ -66,6 +67,7 @@ pub use self::gtfs_realtime::{BusReadings, RecordedBuses};
 pub use self::header_file::HeaderFiles;
 use self::key_error::TableKeys;
 pub use self::mqtt::{BrokerArguments, MqttClient, MqttMessage, MqttSender, is_published};
+pub use self::oauth::OauthArguments;
 use self::part::ConnectorPart;
 pub use self::sort::sort;
 

@@ -12,6 +12,7 @@ use kvarter_connectors::{MqttMessage, MqttSender};
 use kvarter_edge::notify::{Refused, Webhook};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::headers::HeaderOptions;
 use crate::reading::{FORMAT, OutgoingReading};
 
 /// The size limit of a request body, below the 256 KiB that Spring WebFlux accepts by default. The limit is halved for
@@ -24,7 +25,7 @@ const LANE_READINGS: usize = 1_000;
 
 pub(crate) enum PublishTarget {
     Mqtt { sender: Box<MqttSender>, prefix: String },
-    Http { webhook: Box<Webhook>, format: BodyFormat, body_bytes_max: usize },
+    Http { webhook: Box<Webhook>, headers: HeaderOptions, format: BodyFormat, body_bytes_max: usize },
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -53,8 +54,7 @@ impl PublishTarget {
                 }
                 sender.send(messages).await
             }
-            Self::Http { webhook, format, body_bytes_max } => {
-                let webhook: &Webhook = webhook;
+            Self::Http { webhook, headers, format, body_bytes_max } => {
                 let format = *format;
                 let lanes = lanes(readings);
                 // All requests end before a repeat begins, so that none of them can overtake it.
@@ -62,6 +62,12 @@ impl PublishTarget {
                 let mut refusals = posted.iter().filter_map(|it| it.as_ref().err()?.downcast_ref::<Refused>());
                 if refusals.any(|refused| refused.is_too_large) {
                     *body_bytes_max = BODY_BYTES_MIN.max(*body_bytes_max / 2);
+                }
+                // A token's file may have been replaced. While it cannot be read, the last token stays in use.
+                if posted.iter().any(Result::is_err)
+                    && let Ok(headers) = headers.read()
+                {
+                    webhook.replace_headers(&headers)?;
                 }
                 posted.into_iter().collect()
             }

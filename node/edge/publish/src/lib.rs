@@ -13,6 +13,7 @@ mod delivery;
 mod destination;
 mod dry_run;
 mod feed;
+mod headers;
 mod latest_kinds;
 mod options;
 mod order;

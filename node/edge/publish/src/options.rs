@@ -1,10 +1,9 @@
 //! The options of `kvarter publish`, which are also the keys of a table `[publish.NAME]`.
 
-use std::collections::BTreeMap;
 use std::path::PathBuf;
 
 use clap::Arg;
-use kvarter_connectors::{BrokerArguments, HeaderFiles, MqttSender};
+use kvarter_connectors::{BrokerArguments, MqttSender, OauthArguments};
 use kvarter_edge::archive::Devices;
 use kvarter_edge::notify::Webhook;
 use kvarter_kit::part::Fault;
@@ -12,6 +11,7 @@ use kvarter_kit::text_file::read_secret;
 use kvarter_kit::tls;
 
 use crate::destination::{BODY_BYTES_MAX, BodyFormat, PublishTarget};
+use crate::headers::HeaderOptions;
 use crate::selection::DeviceSelection;
 
 const TOPIC_DEFAULT: &str = "kvarter";
@@ -36,11 +36,10 @@ pub(crate) struct PublishOptions {
     /// Update the entities of the NGSI-LD broker at this address
     #[arg(long, value_name = "URL")]
     ngsi_ld: Option<String>,
-    /// A header for each HTTP request; repeat it for more
-    #[arg(long, value_name = "NAME=VALUE", value_parser = named, conflicts_with = "broker")]
-    header: Vec<(String, String)>,
     #[command(flatten)]
-    header_files: HeaderFiles,
+    headers: HeaderOptions,
+    #[command(flatten)]
+    oauth: OauthArguments,
     /// The first levels of each MQTT topic, before DISTRICT/DEVICE/ATTRIBUTE. Default: kvarter
     #[arg(long, value_name = "PREFIX", value_parser = topic_prefix, requires = "broker")]
     topic: Option<String>,
@@ -52,18 +51,13 @@ pub(crate) struct PublishOptions {
 fn for_publishing(option: Arg) -> Arg {
     let id = option.get_id().to_string();
     match id.as_str() {
-        "header_file" => option.conflicts_with("broker"),
+        "header_file" | "oauth_token_url" => option.conflicts_with("broker"),
         "reset_session" => option.hide(true),
         "client_id" => option.help("Client id at the broker. Default: a random one").requires("broker"),
         "ca" => option.help("PEM file with the authority of the target's certificate, also for a webhook or NGSI-LD"),
         "user" | "certificate" | "use_proxy" | "mqtt_version" => option.requires("broker"),
         _ => option,
     }
-}
-
-fn named(text: &str) -> Result<(String, String), &'static str> {
-    let (name, value) = text.split_once('=').ok_or("write the header's name, `=`, and its value")?;
-    Ok((name.trim().to_owned(), value.trim().to_owned()))
 }
 
 fn topic_prefix(text: &str) -> Result<String, String> {
@@ -89,7 +83,8 @@ impl PublishOptions {
     }
 
     pub(crate) fn files(&self) -> Vec<PathBuf> {
-        self.header_files.paths().chain(self.webhook_file.clone()).chain(self.mqtt.files()).collect()
+        let secrets = self.headers.files().chain(self.oauth.secret_file());
+        secrets.chain(self.webhook_file.clone()).chain(self.mqtt.files()).collect()
     }
 
     /// Reads the target's files. Returns it with the key that names it.
@@ -121,27 +116,18 @@ impl PublishOptions {
             _ => return Err(not_one_target()),
         };
         let trust = tls::trust(self.mqtt.ca(), "--ca").map_err(|error| Fault::new("ca", error))?;
-        let mut webhook = Webhook::new(&address, &self.headers()?, trust).map_err(|error| Fault::new(key, error))?;
+        let mut webhook =
+            Webhook::new(&address, &self.headers.read()?, trust).map_err(|error| Fault::new(key, error))?;
+        let oauth_fault = |error| Fault::new("oauth_token_url", error);
+        if let Some(oauth) = self.oauth.client(self.mqtt.ca()).map_err(oauth_fault)? {
+            webhook = webhook.with_oauth(oauth).map_err(oauth_fault)?;
+        }
         if format == BodyFormat::NgsiLd {
             // Without this option, an upsert removes all attributes that it does not name.
             webhook = webhook.extended(&format!("{NGSI_LD_ROOT}/entityOperations/upsert"), ("options", "update"));
         }
-        Ok(Some((key, PublishTarget::Http { webhook: Box::new(webhook), format, body_bytes_max: BODY_BYTES_MAX })))
-    }
-
-    fn headers(&self) -> Result<BTreeMap<String, String>, Fault> {
-        let secret = self.header_files.read().map_err(|error| Fault::new("header_file", error))?;
-        let mut all = self.header.clone();
-        all.extend(
-            secret.iter().map(|(name, value)| (name.to_string(), String::from_utf8_lossy(value.as_bytes()).into())),
-        );
-        let mut headers = BTreeMap::new();
-        for (name, value) in all {
-            if headers.insert(name.to_ascii_lowercase(), value).is_some() {
-                return Err(Fault::new("header", "a header is given twice"));
-            }
-        }
-        Ok(headers)
+        let (webhook, headers) = (Box::new(webhook), self.headers.clone());
+        Ok(Some((key, PublishTarget::Http { webhook, headers, format, body_bytes_max: BODY_BYTES_MAX })))
     }
 }
 

@@ -4,7 +4,7 @@ use std::sync::{Arc, Mutex};
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Attribute, AttributeReported, Fact, FeedFilter, Kind, Position, Quality, Value, fact};
-use kvarter_kit::part::parse_options;
+use kvarter_kit::part::{Fault, parse_options};
 use kvarter_kit::time;
 use serde_json::{Value as Json, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
@@ -82,9 +82,12 @@ pub(crate) fn late(device: &str, number: u8) -> OutgoingReading {
 
 /// The target of a table in which `key` is `url`.
 pub(crate) fn target(key: &str, url: &str) -> PublishTarget {
+    target_of(&format!("{key} = '{url}'")).unwrap()
+}
+
+pub(crate) fn target_of(table: &str) -> Result<PublishTarget, Fault> {
     kvarter_testing::use_ring();
-    let options: PublishOptions = parse_options(&format!("{key} = '{url}'").parse().unwrap()).unwrap();
-    options.target().unwrap().1
+    Ok(parse_options::<PublishOptions>(&table.parse().unwrap()).unwrap().target()?.1)
 }
 
 /// A webhook, and an NGSI-LD broker with the batch upsert of ETSI GS CIM 009, clauses 5.6.8 and 6.15.
@@ -97,6 +100,7 @@ pub(crate) struct MockTarget {
 #[derive(Default)]
 struct Received {
     bodies: Vec<Json>,
+    authorizations: Vec<String>,
     /// An object with the entities by their ids.
     entities: Json,
 }
@@ -116,6 +120,8 @@ impl MockTarget {
                 let mut stream = BufReader::new(listener.accept().await.unwrap().0);
                 let (head, body) = read_request(&mut stream).await;
                 shared.lock().unwrap().bodies.push(body.clone());
+                let authorization = head.lines().find_map(|line| line.strip_prefix("authorization: "));
+                shared.lock().unwrap().authorizations.extend(authorization.map(str::to_owned));
                 let answer = answers.next().unwrap_or_else(|| shared.lock().unwrap().answer(&head, &body));
                 // The client closes the connection within an answer that is too long.
                 drop(stream.write_all(answer.as_bytes()).await);
@@ -126,6 +132,10 @@ impl MockTarget {
 
     pub(crate) fn bodies(&self) -> Vec<Json> {
         self.received.lock().unwrap().bodies.clone()
+    }
+
+    pub(crate) fn authorizations(&self) -> Vec<String> {
+        self.received.lock().unwrap().authorizations.clone()
     }
 
     pub(crate) fn entity(&self, device: &str) -> Json {
@@ -168,5 +178,7 @@ async fn read_request(stream: &mut BufReader<TcpStream>) -> (String, Json) {
     let length = head.lines().find_map(|line| line.strip_prefix("content-length: ")).unwrap();
     let mut body = vec![0; length.parse().unwrap()];
     stream.read_exact(&mut body).await.unwrap();
-    (head, serde_json::from_slice(&body).unwrap())
+    // A request for an OAuth token has a form.
+    let is_form = head.contains("x-www-form-urlencoded");
+    (head, if is_form { Json::Null } else { serde_json::from_slice(&body).unwrap() })
 }

@@ -5,8 +5,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use anyhow::{Context as _, ensure};
-use http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION, RETRY_AFTER};
-use kvarter_outbound::{Proxies, Trust, handshake};
+use http::header::{AUTHORIZATION, CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, LOCATION};
+use kvarter_kit::oauth::OauthClient;
+use kvarter_outbound::{Proxies, Trust, handshake, is_safe_address, retry_at_s};
 use reqwest::redirect::Policy;
 use reqwest::{RequestBuilder, Response, StatusCode, Url};
 use rustls::ClientConfig;
@@ -20,6 +21,7 @@ const WORD_BYTES_MAX: usize = 20;
 pub struct Webhook {
     url: Url,
     headers: HeaderMap,
+    oauth: Option<Box<OauthClient>>,
     client: reqwest::Client,
     /// The client's settings of TLS, with which a probe checks the certificate.
     tls: Arc<ClientConfig>,
@@ -41,17 +43,23 @@ impl Webhook {
         let is_local = matches!(url.host_str(), Some("localhost" | "127.0.0.1" | "[::1]"));
         let is_exposed = url.password().is_some() && url.scheme() == "http" && !is_local;
         ensure!(!is_exposed, "the password would travel unencrypted: use an address with https://");
-        let mut checked = HeaderMap::new();
-        for (name, value) in headers {
-            let key = HeaderName::try_from(name).context("the name of a header has a character that HTTP forbids")?;
-            let forbidden = || format!("header `{name}` has a character that HTTP forbids");
-            checked.insert(key, HeaderValue::from_bytes(value.as_bytes()).with_context(forbidden)?);
-        }
         let tls = trust.tls();
         let client = Proxies::of_process().client_builder(tls.clone()).timeout(REQUEST_TIMEOUT);
         // Following a redirect turns a POST into a GET, and the status of a login page would count as a delivery.
         let client = client.redirect(Policy::none()).build()?;
-        Ok(Self { url, headers: checked, client, tls: Arc::new(tls) })
+        Ok(Self { url, headers: header_map(headers)?, oauth: None, client, tls: Arc::new(tls) })
+    }
+
+    /// Sends a token of `oauth` with each request. After the status 401, the next request gets a new one.
+    pub fn with_oauth(self, oauth: OauthClient) -> anyhow::Result<Self> {
+        ensure!(is_safe_address(self.url.as_str()), "the token would travel unencrypted: use an address with https://");
+        ensure!(!self.headers.contains_key(AUTHORIZATION), "use either OAuth or the header `Authorization`");
+        Ok(Self { oauth: Some(Box::new(oauth)), ..self })
+    }
+
+    pub fn replace_headers(&mut self, headers: &BTreeMap<String, String>) -> anyhow::Result<()> {
+        self.headers = header_map(headers)?;
+        Ok(())
     }
 
     pub(super) fn with_default_path(mut self, path: &str) -> Self {
@@ -116,8 +124,15 @@ impl Webhook {
     }
 
     async fn send(&self, request: RequestBuilder) -> anyhow::Result<Response> {
-        let response = Proxies::of_process().send(request.headers(self.headers.clone())).await;
+        let mut headers = self.headers.clone();
+        if let Some(oauth) = &self.oauth {
+            headers.insert(AUTHORIZATION, oauth.bearer().await?);
+        }
+        let response = Proxies::of_process().send(request.headers(headers)).await;
         let response = response.with_context(|| format!("no answer from {}", origin(&self.url)))?;
+        if let (Some(oauth), StatusCode::UNAUTHORIZED) = (&self.oauth, response.status()) {
+            oauth.forget_token().await;
+        }
         if response.status().is_success() { Ok(response) } else { Err(self.refusal(&response).into()) }
     }
 
@@ -130,7 +145,9 @@ impl Webhook {
             let target = self.without_secrets(&target);
             message += &format!(" and redirects to {target}; redirects are not followed: correct the address");
         }
-        let retry_after = header(RETRY_AFTER).and_then(|it| it.parse().ok()).map(Duration::from_secs);
+        let now_s = kvarter_kit::time::now().as_second();
+        let pause_s = retry_at_s(response.headers(), now_s).and_then(|at_s| at_s.saturating_sub(now_s).try_into().ok());
+        let retry_after = pause_s.map(Duration::from_secs);
         Refused { message, is_too_large: response.status() == StatusCode::PAYLOAD_TOO_LARGE, retry_after }
     }
 
@@ -144,6 +161,16 @@ impl Webhook {
         let is_whole = shown == path && target.query().is_none();
         format!("{}/{shown}{}", origin(target), if is_whole { "" } else { "…" })
     }
+}
+
+fn header_map(headers: &BTreeMap<String, String>) -> anyhow::Result<HeaderMap> {
+    let mut checked = HeaderMap::new();
+    for (name, value) in headers {
+        let key = HeaderName::try_from(name).context("the name of a header has a character that HTTP forbids")?;
+        let forbidden = || format!("header `{name}` has a character that HTTP forbids");
+        checked.insert(key, HeaderValue::from_bytes(value.as_bytes()).with_context(forbidden)?);
+    }
+    Ok(checked)
 }
 
 fn origin(url: &Url) -> String {
@@ -194,6 +221,15 @@ mod tests {
             webhook(&server.url.replace("127.0.0.1", "localhost")).post(&json!({}), id).await.unwrap();
         }
         assert_eq!(server.bodies().len(), 2);
+    }
+
+    #[tokio::test(start_paused = true)]
+    async fn retry_after_may_be_a_date() {
+        for (date, has_pause) in [("Fri, 01 Jan 2100 00:00:00 GMT", true), ("Sat, 01 Jan 2000 00:00:00 GMT", false)] {
+            let server = HttpServer::start(&[&format!("503 Busy\r\nRetry-After: {date}")]).await;
+            let refused: Refused = post_to(&server).await.downcast().unwrap();
+            assert_eq!(refused.retry_after.is_some_and(|pause| pause > Duration::from_hours(24)), has_pause, "{date}");
+        }
     }
 
     #[tokio::test(start_paused = true)]

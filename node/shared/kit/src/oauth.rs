@@ -6,8 +6,8 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, bail};
-use http::StatusCode;
 use http::header::{ACCEPT, CONTENT_TYPE};
+use http::{HeaderValue, StatusCode};
 use kvarter_outbound::{Proxies, read_body};
 use rustls::ClientConfig;
 use serde_json::Value as Json;
@@ -77,6 +77,14 @@ impl OauthClient {
         let origin = self.credentials.token_url.origin().ascii_serialization();
         let token = Box::pin(self.request_token()).await.with_context(|| format!("no OAuth token from {origin}"))?;
         Ok(kept.insert(token).secret.clone())
+    }
+
+    /// The token as the value of the header `Authorization`.
+    pub async fn bearer(&self) -> anyhow::Result<HeaderValue> {
+        let token = Box::pin(self.token()).await?;
+        let mut value = HeaderValue::from_str(&format!("Bearer {token}")).context("the OAuth token is malformed")?;
+        value.set_sensitive(true);
+        Ok(value)
     }
 
     /// Makes the next call get a new token.

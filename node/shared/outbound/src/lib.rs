@@ -11,6 +11,7 @@ mod body;
 mod error;
 mod exceptions;
 mod http_client;
+mod http_time;
 mod proxies;
 mod refused_tunnel;
 mod route;
@@ -22,6 +23,7 @@ mod trust;
 
 pub use body::{BodyError, read_body};
 pub use error::ConnectionError;
+pub use http_time::{http_time_s, retry_at_s};
 pub use kvarter_conventions::plain_pem;
 pub use kvarter_conventions::text::decode_file;
 pub use proxies::Proxies;

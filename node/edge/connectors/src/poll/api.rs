@@ -7,14 +7,13 @@ use std::collections::HashSet;
 use std::path::PathBuf;
 use std::time::Duration;
 
-use anyhow::Context as _;
 use http::header::{ACCEPT, AUTHORIZATION, LINK};
 use http::{HeaderMap, HeaderValue, StatusCode};
 use jiff::Timestamp;
 use kvarter_conventions::text::decode;
-use kvarter_kit::oauth::{OauthClient, OauthCredentials};
+use kvarter_kit::oauth::OauthClient;
 use kvarter_kit::text_file::read_secret;
-use kvarter_kit::{counted, log, tls};
+use kvarter_kit::{counted, log};
 use kvarter_outbound::is_safe_address;
 use kvarter_records::kinds::connector::text;
 use serde_json::Value as Json;
@@ -26,6 +25,7 @@ use super::window::{SINCE, UNTIL};
 use crate::header_file::HeaderFiles;
 use crate::key_error::{at_key, require};
 use crate::mapping::Mapping;
+use crate::oauth::OauthArguments;
 use crate::observation::shortened;
 use crate::provider::fetch::{Failure, Fetcher, Reply};
 
@@ -73,21 +73,8 @@ pub(super) struct ApiArguments {
     first_page: Option<u16>,
     #[command(flatten)]
     header_files: HeaderFiles,
-    /// Address at which OAuth's client credentials are exchanged for a token
-    #[arg(long, value_name = "URL", requires_all = ["oauth_client_id", "oauth_secret_file"])]
-    oauth_token_url: Option<String>,
-    /// The client's id for OAuth
-    #[arg(long, value_name = "ID", requires = "oauth_token_url")]
-    oauth_client_id: Option<String>,
-    /// File with the client's secret for OAuth
-    #[arg(long, value_name = "FILE", requires = "oauth_token_url")]
-    oauth_secret_file: Option<PathBuf>,
-    /// The scope to ask for
-    #[arg(long, value_name = "SCOPE", requires = "oauth_token_url")]
-    oauth_scope: Option<String>,
-    /// Send the client's id and secret by HTTP Basic authentication, instead of in the form
-    #[arg(long, requires = "oauth_token_url")]
-    oauth_basic: bool,
+    #[command(flatten)]
+    oauth: OauthArguments,
     /// PEM file with a further authority to trust, or with the server's own self-signed certificate
     #[arg(long, value_name = "FILE")]
     ca: Option<PathBuf>,
@@ -161,7 +148,7 @@ impl ApiArguments {
             require(!is_numbered(&address), "next_page", "use either --next-page, or {page} or {offset}")?;
         }
         let mut headers = self.header_files.read()?;
-        let oauth = self.oauth()?;
+        let oauth = self.oauth.client(self.ca.as_deref())?;
         let has_key = self.url_file.is_some() || !headers.is_empty() || oauth.is_some();
         if has_key && !is_safe_address(url.as_str()) {
             log("warning: the key is sent without encryption: use https:// if the vendor offers it");
@@ -177,20 +164,6 @@ impl ApiArguments {
             oauth,
             fetcher: Fetcher::new(&url, None, self.ca.as_deref())?,
         })
-    }
-
-    fn oauth(&self) -> anyhow::Result<Option<OauthClient>> {
-        let settings = (&self.oauth_token_url, &self.oauth_client_id, &self.oauth_secret_file);
-        let (Some(token_url), Some(client_id), Some(secret_file)) = settings else { return Ok(None) };
-        require(is_safe_address(token_url), "oauth_token_url", "--oauth-token-url must begin with https://")?;
-        let credentials = OauthCredentials {
-            token_url: Url::parse(token_url)?,
-            client_id: client_id.clone(),
-            secret_file: secret_file.clone(),
-            scope: self.oauth_scope.clone().unwrap_or_default(),
-            uses_basic: self.oauth_basic,
-        };
-        OauthClient::new(credentials, tls::trust(self.ca.as_deref(), "--ca")?.tls()).map(Some)
     }
 }
 
@@ -456,17 +429,10 @@ impl Api {
                 suspected_keys: &["oauth_token_url"],
                 ..Failure::from(format!("{error:#}"))
             };
-            headers.insert(AUTHORIZATION, bearer(oauth).await.map_err(failure)?);
+            headers.insert(AUTHORIZATION, oauth.bearer().await.map_err(failure)?);
         }
         self.fetcher.get(url, &headers, PAGE_BYTES_MAX).await
     }
-}
-
-async fn bearer(oauth: &OauthClient) -> anyhow::Result<HeaderValue> {
-    let token = Box::pin(oauth.token()).await?;
-    let mut value = HeaderValue::from_str(&format!("Bearer {token}")).context("the OAuth token is malformed")?;
-    value.set_sensitive(true);
-    Ok(value)
 }
 
 /// Finds the link with the relation `next` in headers such as `Link: </a?page=2>; rel="next"` (RFC 8288).

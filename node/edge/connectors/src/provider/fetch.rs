@@ -7,13 +7,12 @@ use std::time::Duration;
 
 use anyhow::Context as _;
 use flate2::read::GzDecoder;
-use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, EXPIRES, IF_MODIFIED_SINCE, LAST_MODIFIED, RETRY_AFTER};
+use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, EXPIRES, IF_MODIFIED_SINCE, LAST_MODIFIED};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use jiff::Timestamp;
-use jiff::fmt::rfc2822::DateTimeParser;
 use kvarter_conventions::text::decode;
 use kvarter_kit::{printable, tls};
-use kvarter_outbound::{BodyError, Proxies, read_body};
+use kvarter_outbound::{BodyError, Proxies, http_time_s, read_body, retry_at_s};
 use reqwest::redirect::{Attempt, Policy};
 use url::Url;
 
@@ -249,15 +248,6 @@ fn explain(status: StatusCode, body: &str) -> String {
 
 fn header<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Option<&'h str> {
     headers.get(name)?.to_str().ok()
-}
-
-fn http_time_s(text: &str) -> Option<i64> {
-    Some(DateTimeParser::new().parse_timestamp(text).ok()?.as_second())
-}
-
-fn retry_at_s(headers: &HeaderMap, now_s: i64) -> Option<i64> {
-    let text = header(headers, &RETRY_AFTER)?;
-    text.parse().ok().map(|pause_s| now_s.saturating_add(pause_s)).or_else(|| http_time_s(text))
 }
 
 #[cfg(test)]

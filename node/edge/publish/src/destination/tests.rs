@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde_json::json;
 
 use super::*;
-use crate::test_harness::{MockTarget, late, level, reading, target};
+use crate::test_harness::{MockTarget, late, level, reading, target, target_of};
 
 async fn send(key: &str, url: &str, readings: &[OutgoingReading]) -> Result<(), String> {
     let readings = Vec::from_iter(readings);
@@ -101,4 +101,44 @@ async fn a_batch_that_is_too_large_for_the_target_is_repeated_in_smaller_request
         assert!(accepted.iter().all(|body| body.len() < 100 << 10), "{key}");
         assert_eq!(accepted.concat().matches("fillingLevel").count(), readings.len(), "{key}");
     }
+}
+
+/// Whether each of three attempts to send a reading succeeds.
+async fn attempts(target: &mut PublishTarget) -> [bool; 3] {
+    let mut outcomes = [false; 3];
+    for outcome in &mut outcomes {
+        *outcome = Box::pin(target.send(&[&level("bin-1", 1)])).await.is_ok();
+    }
+    outcomes
+}
+
+#[tokio::test]
+async fn a_replaced_token_is_read_after_a_refusal() {
+    let webhook = MockTarget::start(&[("401 Expired", "")]).await;
+    let file = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&file, "Authorization: Bearer old").unwrap();
+    let table = format!("webhook = '{}'\nheader_file = '{}'", webhook.url, file.path().display());
+    let mut target = target_of(&table).unwrap();
+    std::fs::write(&file, "Authorization: Bearer new").unwrap();
+    assert_eq!(attempts(&mut target).await, [false, true, true]);
+    assert_eq!(webhook.authorizations(), ["Bearer old", "Bearer new", "Bearer new"]);
+}
+
+#[tokio::test]
+async fn an_oauth_token_is_kept_until_the_target_refuses_it_and_never_travels_unencrypted() {
+    let tokens = ["one", "two"].map(|token| json!({ "access_token": token, "expires_in": 3600 }).to_string());
+    let provider = MockTarget::start(&tokens.each_ref().map(|answer| ("200 OK", answer.as_str()))).await;
+    let webhook = MockTarget::start(&[("200 OK", ""), ("401 Revoked", "")]).await;
+    let secret = tempfile::NamedTempFile::new().unwrap();
+    std::fs::write(&secret, "s3cret").unwrap();
+    let oauth = format!(
+        "oauth_token_url = '{}'\noauth_client_id = 'town'\noauth_secret_file = '{}'",
+        provider.url,
+        secret.path().display()
+    );
+    let mut target = target_of(&format!("webhook = '{}'\n{oauth}", webhook.url)).unwrap();
+    assert_eq!(attempts(&mut target).await, [true, false, true]);
+    assert_eq!(webhook.authorizations(), ["Bearer one", "Bearer one", "Bearer two"]);
+    let fault = target_of(&format!("webhook = 'http://data.example'\n{oauth}")).err().unwrap();
+    assert!(fault.cause.contains("unencrypted"), "{}", fault.cause);
 }
