@@ -1,5 +1,5 @@
-//! A town whose upgrade from 0.2.0 to 0.3.0 is held at cluster version 11: it keeps its hold, and serves once the upgrade
-//! is finished. `held.tar.gz` is its folder, and `held-backup.tar.gz` its backup.
+//! A town whose upgrade from 0.2.0 to 0.3.0 is held at cluster version 11: it keeps its hold, and serves once the
+//! upgrade is finished. `held.tar.gz` is its folder, and `held-backup.tar.gz` its backup.
 //!
 //! While it was held, the gauge `north/well` raised an alarm, and the pump `north/lift` of the MQTT connector
 //! `north/pumps` became `quay/lift`. Version 11 has neither ids nor bindings.
