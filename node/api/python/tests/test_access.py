@@ -161,9 +161,13 @@ class BadProfiles(unittest.TestCase):
         with self.assertRaisesRegex(ValueError, "needs `token`, or `certificate` and `key`"):
             Client.from_profile(profile)
         profile.write_text(start + 'token = "token"\n')
-        for content in (b"", b"secret\nsecret", b"secret\xff"):
+        for content, cause in (
+            (b"", "has no token"),
+            (b"secret\nsecret", "has no token"),
+            (b"secret\xff", "not UTF-8"),
+        ):
             (folder / "token").write_bytes(content)
-            with self.assertRaisesRegex(ValueError, "has no token") as refused:
+            with self.assertRaisesRegex(ValueError, cause) as refused:
                 Client.from_profile(profile)
             self.assertNotIn("secret", str(refused.exception))
 
