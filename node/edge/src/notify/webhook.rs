@@ -101,8 +101,12 @@ impl Webhook {
         self.send(self.client.get(self.url.clone())).await.map(drop)
     }
 
-    /// Connects to the host and checks its certificate. It makes no request, since any could count as a message.
+    /// Gets the OAuth token, connects to the host and checks its certificate. It makes no request there, since any could
+    /// count as a message.
     pub async fn probe(&self) -> anyhow::Result<()> {
+        if let Some(oauth) = &self.oauth {
+            oauth.bearer().await?;
+        }
         Box::pin(self.connect()).await.with_context(|| format!("no connection to {}", origin(&self.url)))
     }
 

@@ -6,7 +6,7 @@
 //! since the broker answers it after all earlier acknowledgements. If the number is 0, or lower than at another time,
 //! the queue was empty when the ping was sent.
 //!
-//! Cloud services instead send their queue at a fixed pace, and then each ping finds nothing unacknowledged. With them,
+//! AWS IoT instead sends its queue at a fixed pace, and then each ping finds nothing unacknowledged. With that broker,
 //! a backlog also lasts for as long as messages keep arriving at such a pace.
 
 use std::collections::VecDeque;
@@ -14,7 +14,7 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use super::packet::{BrokerLimits, Incoming, Outgoing};
+use super::packet::{BrokerLimits, Incoming, Outgoing, Publish};
 
 /// A message that has waited for less than this may be dated at its arrival. It is four times the pause between pings.
 const NEGLIGIBLE_WAIT: Duration = Duration::from_secs(60);
@@ -37,9 +37,12 @@ pub(super) enum QueueDelivery {
 }
 
 impl QueueDelivery {
-    /// MQTT cannot say that a broker paces its queue. But cloud services such as AWS IoT also lack QoS 2, and say so.
-    pub(super) fn of(limits: BrokerLimits) -> Self {
-        if limits.maximum_qos.is_some() { Self::Paced } else { Self::AsAcknowledged }
+    /// MQTT cannot say that a broker paces its queue. AWS IoT is recognised by its address, or under a customer's own
+    /// domain by the limits that it states with MQTT 5.
+    pub(super) fn of(host: &str, limits: BrokerLimits) -> Self {
+        let has_address = host.contains(".iot.") && host.contains(".amazonaws.com");
+        let has_limits = (limits.maximum_qos, limits.receive_maximum) == (Some(1), Some(100));
+        if has_address || has_limits { Self::Paced } else { Self::AsAcknowledged }
     }
 }
 
@@ -53,10 +56,6 @@ struct Run {
 }
 
 impl Run {
-    fn new(now: Instant) -> Self {
-        Self { start: now, period_start: now, messages: 0 }
-    }
-
     /// Adds a message that arrives `now`. Returns `None` if the pace shows that the message is no part of the run.
     fn with_message(self, now: Instant) -> Option<Self> {
         let elapsed = now - self.period_start;
@@ -91,7 +90,7 @@ impl Backlog {
     /// repeats the messages that were not acknowledged, which may be of any age.
     pub(super) fn connect(&mut self, has_session: bool, delivery: QueueDelivery, now: Instant) {
         // A short interruption must not prolong a run, or a link that is cut every hour would never be trusted.
-        let interrupted = self.run.filter(|run| now - run.period_start <= NEGLIGIBLE_WAIT);
+        let interrupted = self.run.filter(|run| now - run.period_start <= NEGLIGIBLE_WAIT + PACE_PERIOD);
         let empty_at = match (has_session, self.received == self.acknowledged) {
             (false, _) => Some(now),
             (true, true) if interrupted.is_none() => self.empty_at,
@@ -99,16 +98,18 @@ impl Backlog {
         };
         *self = Self { empty_at, delivery, ..Self::default() };
         self.loading_until = self.may_have_queue(now).then(|| now + LOADING_TIME);
-        self.run = self.new_run(now).map(|run| Run { start: interrupted.map_or(now, |old| old.start), ..run });
+        self.run = self.new_run(interrupted, now);
     }
 
-    fn new_run(&self, now: Instant) -> Option<Run> {
-        (self.delivery == QueueDelivery::Paced && self.may_have_queue(now)).then(|| Run::new(now))
+    /// The run that begins `now`, if a paced queue may have formed. It ends no later than `continued` would.
+    fn new_run(&self, continued: Option<Run>, now: Instant) -> Option<Run> {
+        let run = Run { start: continued.map_or(now, |run| run.start), period_start: now, messages: 0 };
+        (self.delivery == QueueDelivery::Paced && self.may_have_queue(now)).then_some(run)
     }
 
-    /// Whether the message that has arrived `now` may be old.
-    pub(super) fn lasts(&self, now: Instant) -> bool {
-        self.run.is_some() || self.may_have_queue(now)
+    /// Whether `publish`, which has arrived `now`, may have waited long. A paced queue has only messages with QoS 1.
+    pub(super) fn may_be_old(&self, publish: &Publish, now: Instant) -> bool {
+        (self.run.is_some() && publish.id.is_some()) || self.may_have_queue(now)
     }
 
     fn may_have_queue(&self, now: Instant) -> bool {
@@ -135,16 +136,22 @@ impl Backlog {
                 if !publish.is_retained && self.loading_until.take().is_some_and(|until| now < until) {
                     (self.empty_at, self.measured) = (None, None);
                 }
-                self.received += u64::from(publish.id.is_some());
+                if publish.id.is_none() {
+                    return;
+                }
+                self.received += 1;
                 if let Some((at, then)) = self.measured
                     && self.received - self.acknowledged > then
                 {
                     self.empty_at = Some(at);
                 }
-                self.run = self.run.and_then(|run| run.with_message(now)).or_else(|| self.new_run(now));
+                self.run = self.run.and_then(|run| run.with_message(now)).or_else(|| self.new_run(None, now));
             }
             Incoming::Pong => {
                 let Some((at, acknowledged)) = self.pings.pop_front() else { return };
+                // While acknowledgements were held back, no message has arrived that could begin a run.
+                let continued = self.run.filter(|run| now - run.period_start < PACE_PERIOD);
+                self.run = self.new_run(continued, now).or(self.run);
                 let unacknowledged = self.received - acknowledged;
                 if unacknowledged == 0 || unacknowledged < self.unacknowledged_peak {
                     self.empty_at = Some(at);
@@ -161,8 +168,11 @@ impl Backlog {
 mod tests {
     use kvarter_conventions::time::{HOUR, SECOND};
 
-    use super::super::packet::Publish;
     use super::*;
+
+    fn message(id: Option<u16>) -> Publish {
+        Publish { id, topic: String::new(), is_retained: false, payload: Err(0) }
+    }
 
     /// A broker that has at most `limit` unacknowledged messages, and a connector's view of it.
     struct Exchange {
@@ -199,9 +209,8 @@ mod tests {
             while self.queued > 0 && self.unacknowledged < self.limit {
                 self.queued -= 1;
                 self.unacknowledged += 1;
-                let publish = Publish { id: Some(1), topic: String::new(), is_retained: false, payload: Err(0) };
-                self.backlog.on_read(&Incoming::Publish(publish), self.now);
-                self.doubted.push(self.backlog.lasts(self.now));
+                self.backlog.on_read(&Incoming::Publish(message(Some(1))), self.now);
+                self.doubted.push(self.backlog.may_be_old(&message(Some(1)), self.now));
             }
         }
 
@@ -284,6 +293,29 @@ mod tests {
     }
 
     #[test]
+    fn a_paced_queue_that_has_formed_while_the_cluster_was_down_is_doubted() {
+        let mut exchange = Exchange::paced();
+        exchange.wait(30 * SECOND);
+        exchange.publish(100);
+        exchange.wait(2 * HOUR);
+        exchange.acknowledge_all();
+        exchange.pace(10, SECOND, 100);
+        assert_eq!(exchange.doubted, [vec![false; 100], vec![true; 1_000]].concat());
+        assert!(!exchange.backlog.may_be_old(&message(None), exchange.now));
+    }
+
+    #[test]
+    fn only_aws_iot_counts_as_pacing_its_queue() {
+        let is_paced = |host, maximum_qos, receive_maximum| {
+            let limits = BrokerLimits { maximum_qos, receive_maximum, keep_alive_s: None };
+            QueueDelivery::of(host, limits) == QueueDelivery::Paced
+        };
+        assert!(is_paced("a1-ats.iot.eu-north-1.amazonaws.com", None, None));
+        assert!(is_paced("mqtt.town.example", Some(1), Some(100)));
+        assert!(!is_paced("mqtt.town.example", Some(1), None) && !is_paced("mqtt.town.example", Some(2), Some(100)));
+    }
+
+    #[test]
     fn short_interruptions_neither_end_nor_prolong_the_doubt_about_paced_messages() {
         let mut exchange = Exchange::paced();
         for _ in 0..6 {
@@ -321,7 +353,7 @@ mod tests {
         let mut exchange = Exchange::resumed(20, 0);
         exchange.publish(1);
         exchange.reconnect();
-        assert!(exchange.backlog.lasts(exchange.now));
+        assert!(exchange.backlog.may_have_queue(exchange.now));
     }
 
     #[test]
@@ -331,8 +363,8 @@ mod tests {
         exchange.pace(1, SECOND, 1);
         let Exchange { mut backlog, now, .. } = exchange;
         backlog.connect(true, QueueDelivery::AsAcknowledged, now);
-        assert_eq!([10 * SECOND, HOUR].map(|time| backlog.lasts(now + time)), [false, true]);
+        assert_eq!([10 * SECOND, HOUR].map(|time| backlog.may_have_queue(now + time)), [false, true]);
         backlog.connect(false, QueueDelivery::AsAcknowledged, now + HOUR);
-        assert!(!backlog.lasts(now + HOUR));
+        assert!(!backlog.may_have_queue(now + HOUR));
     }
 }

@@ -258,7 +258,7 @@ impl Broker {
         let keep_alive_s = limits.keep_alive_s.filter(|seconds| *seconds > 0).unwrap_or(KEEP_ALIVE_S);
         let keep_alive = Duration::from_secs(keep_alive_s.min(KEEP_ALIVE_S).into());
         let receive_maximum = limits.receive_maximum.unwrap_or(u16::MAX).max(1);
-        let delivery = QueueDelivery::of(limits);
+        let delivery = QueueDelivery::of(&self.host, limits);
         Ok(Link { socket, version, keep_alive, receive_maximum, lacks_session: !has_session, delivery })
     }
 }

@@ -119,7 +119,6 @@ pub(super) struct BrokerLimits {
     pub(super) keep_alive_s: Option<u16>,
     /// Maximum number of our messages that may wait for the broker's acknowledgement.
     pub(super) receive_maximum: Option<u16>,
-    /// A broker states this only if it lacks QoS 2.
     pub(super) maximum_qos: Option<u8>,
 }
 

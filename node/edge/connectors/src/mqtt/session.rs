@@ -210,7 +210,7 @@ impl Session<'_> {
     fn convert(&self, publish: &Publish) -> Message {
         let topic = &publish.topic;
         let now = self.intake.now();
-        let Converted { mut message, mut wrong_clock } = match &publish.payload {
+        let Converted { mut message, wrong_clock } = match &publish.payload {
             _ if self.mapping.ignores_topic(topic) => return self.mapping.convert(topic, &[], now).message,
             _ if !self.mapping.matches(topic) => {
                 let refusal = "it is from an earlier subscription of this session: start once with --reset-session";
@@ -227,10 +227,8 @@ impl Session<'_> {
                 return Message::refused(topic, refusal);
             }
         };
-        if !publish.is_retained {
-            wrong_clock = clock::correct(&mut message, now).or(wrong_clock);
-        }
-        let may_be_old = publish.is_retained || self.backlog.borrow().lasts(Instant::now());
+        let correction = if publish.is_retained { None } else { clock::correct(&mut message, now) };
+        let may_be_old = publish.is_retained || self.backlog.borrow().may_be_old(publish, Instant::now());
         if may_be_old && self.mapping.availability_of(topic).is_none() {
             for observation in &mut message.observations {
                 match observation {
@@ -239,12 +237,12 @@ impl Session<'_> {
                             Err("it is a retained message without a time, so it may be of any age".to_owned());
                     }
                     // A wrong time was replaced by that of the arrival.
-                    Ok(values) if values.time.is_none() || wrong_clock.is_some() => values.is_uncertain = true,
+                    Ok(values) if values.time.is_none() || correction.is_some() => values.is_uncertain = true,
                     _ => {}
                 }
             }
         }
-        if let Some(notice) = wrong_clock {
+        if let Some(notice) = correction.or(wrong_clock) {
             self.health.keep_notice(clock::SUBJECT, &notice);
         }
         message

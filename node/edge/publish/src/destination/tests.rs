@@ -136,9 +136,12 @@ async fn an_oauth_token_is_kept_until_the_target_refuses_it_and_never_travels_un
         provider.url,
         secret.path().display()
     );
-    let mut target = target_of(&format!("webhook = '{}'\n{oauth}", webhook.url)).unwrap();
+    let table = format!("webhook = '{}'\n{oauth}", webhook.url);
+    let mut target = target_of(&table).unwrap();
     assert_eq!(attempts(&mut target).await, [true, false, true]);
     assert_eq!(webhook.authorizations(), ["Bearer one", "Bearer one", "Bearer two"]);
+    let refusal = Box::pin(target_of(&table).unwrap().probe()).await.unwrap_err();
+    assert!(refusal.to_string().starts_with("no OAuth token from"), "the provider has no third one: {refusal}");
     let fault = target_of(&format!("webhook = 'http://data.example'\n{oauth}")).err().unwrap();
     assert!(fault.cause.contains("unencrypted"), "{}", fault.cause);
 }
