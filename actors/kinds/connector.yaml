@@ -176,6 +176,8 @@ texts:
     en: 'devices of many kinds report {attribute:attribute}'
   retired:
     en: '{device:name} was retired'
+  retired_sender:
+    en: '`{id:word}` is the address of a retired device. To accept it again, register or bind a device with that address'
   served_by_other:
     en: '{device:name} is connected, and its label `connector` says that `{other:word}` serves it'
   without_district:

@@ -40,6 +40,17 @@ attributes:
     title: {en: Open for returns}
     type: boolean
     description: Whether people can return vehicles here. Without a value, the station counts as open for returns.
+  - number: 123
+    name: numDocksAvailable
+    title: {en: Free docks}
+    type: integer
+    minimum: 0
+    description: The docks that are free and work. A station without docks has no value.
+  - number: 124
+    name: offline
+    title: {en: Offline}
+    type: boolean
+    description: Its operator says that it is not installed, or that it cannot be reached.
   - number: 200
     name: reason
     title: {en: Reason}

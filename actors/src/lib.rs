@@ -27,12 +27,13 @@ pub use kvarter_control::{
 };
 pub use kvarter_model::kind::READINGS_HEARD;
 pub use kvarter_model::labels::is_impersonal;
+pub use kvarter_model::message::{FormulaDocument, FormulaUser, NamedDevice, NeededPermission};
 pub use kvarter_model::migration::former_defaults;
 pub use kvarter_model::{
     Attribute, AttributeNumber, CITY, Catalog, CheckedValue, CommandKind, DEVICE_SETTINGS, DeviceSetting,
     DeviceSettings, DocumentError, INACTIVE, Kind, KindError, LABEL_KEY_BYTES_MAX, LABEL_VALUE_BYTES_MAX, LABELS_MAX,
     LabelLimits, REPLACED, SettingFormat, SettingStorage, Summary, TEXTS_BYTES_MAX, TITLE_BYTES_MAX, Title, ValueError,
-    ValueType, YamlError, check_labels, erasures, town, version,
+    ValueType, YamlError, check_labels, erasures, formula, metering, parse_playbook, town, version,
 };
 use kvarter_model::{catalog, kind};
 pub use records::rules::check_may_schedule;
@@ -42,9 +43,10 @@ pub use runtime::city::{
 };
 pub use runtime::shard::{CommandEnd, ProposalEnd, ProposalOutcome};
 pub use runtime::supervision::{ActorState, ActorStatus};
-pub use scheduler::sensor_of;
+pub use scheduler::{is_trusted_by_schedules, sensor_of};
 pub use service::failed_step;
 pub use twins::apply::ordinals;
+pub use twins::authorization::formulas::{check_may_change_user, may_read_inputs, may_read_result, scope_of};
 pub use twins::authorization::{check_may_register, connector_denial, may_read_new_connector};
 pub use twins::criticality::Criticality;
 pub use twins::decide::{

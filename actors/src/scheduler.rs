@@ -32,7 +32,7 @@ use crate::{Catalog, ShardState};
 pub(crate) use actor::SchedulerActor;
 pub(crate) use records::{documents_of, read};
 pub(crate) use selection::count;
-pub use watch::sensor_of;
+pub use watch::{is_trusted_by_schedules, sensor_of};
 
 /// The inputs from which the scheduler works out the values that schedules give the shard's devices.
 #[derive(Clone, Copy)]

@@ -12,6 +12,7 @@ const PROTOS: &[&str] = &[
     "kvarter/v1/criticality.proto",
     "kvarter/v1/error_reason.proto",
     "kvarter/v1/feed.proto",
+    "kvarter/v1/formula.proto",
     "kvarter/v1/gateway.proto",
     "kvarter/v1/hand_back.proto",
     "kvarter/v1/history.proto",

@@ -29,7 +29,7 @@ use kvarter_actors::Kind;
 use kvarter_actors::replay::ReplayTown;
 use kvarter_actors::town::TownSettings;
 use kvarter_import::devices::ReplayLists;
-use kvarter_import::readings::{FileArgument, ReadingsOptions, RecordedFiles, Recording};
+use kvarter_import::readings::{FileArgument, ReadingsOptions, RecordedFiles};
 use kvarter_kit::output::Output;
 use kvarter_kit::{text_file, time};
 use kvarter_languages::{Source, text};
@@ -121,9 +121,8 @@ impl ReplayArguments {
         let zone_name = self.zone_name()?.or_else(|| transit.as_ref()?.zone.iana_name());
         let registered =
             Box::pin(Registry::read(&own_kinds, &self.lists, &mut files, &self.readings, transit.as_ref(), zone_name));
-        let Registry { kinds, zone, ids, devices, listed, buses } =
+        let Registry { kinds, zone, mut recording, devices, listed, buses } =
             crate::arguments::runtime()?.block_on(registered)?;
-        let mut recording = Recording::read(files, &ids, &time::now().to_zoned_datetime(zone.clone()))?;
         recording.add(buses.series, &buses.description);
 
         let default_step = if transit.is_some() { play::BUS_STEP } else { play::default_step(&recording) };

@@ -15,6 +15,7 @@ actors                | actors      | RAFT tonic hyper           | access cluste
 node/api              | api         | ractor RAFT                | conventions features resolver trace
 actors/control        | control     | ractor tokio tonic         | conventions
 actors/model          | model       | ractor tokio tonic         | control conventions
+actors/formulas       | formulas    | ractor tokio tonic         | actors control conventions
 actors/schedule       | schedule    | ractor tokio tonic         | control conventions model
 actors/services       | services    | ractor tokio prost tonic   | control conventions routing
 actors/trace          | trace       | tokio prost tonic          |
@@ -45,7 +46,7 @@ node/edge/portal      | portal      | ractor RAFT                | api control c
 node/edge/publish     | publish     | RAFT                       | api connectors conventions edge kit model outbound records
 simulator/city        | simulator   | ractor RAFT                | api conventions features geo routing
 simulator/bench       | bench       | ractor RAFT                | api connectors conventions import kit local model plots records routing simulator
-node/server           | server      | RAFT                       | access actors api cluster control conventions history languages outbound page records resolver schedule services telemetry trace trial
+node/server           | server      | RAFT                       | access actors api cluster control conventions formulas history languages outbound page records resolver schedule services telemetry trace trial
 node/cli              | cli         | ractor RAFT maud           | access api connectors control conventions documents edge export geo import kit languages login model outbound records schedule services trace voting
 node                  | node        | RAFT                       | access actors api cli cluster connectors control conventions documents edge export history import kit languages local outbound peers plots portal publish records server services simulator telemetry
 chaos                 | chaos       |                            | actors api bench cluster connectors conventions history kit languages local peers plots server simulator

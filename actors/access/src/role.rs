@@ -118,8 +118,20 @@ impl Role {
 
     /// The names of the roles with `permission`, as `a, b or c`.
     pub fn names_with(permission: Permission) -> String {
-        let with = Self::ALL.iter().filter(|role| role.permissions().any(|own| own == permission));
-        let names: Vec<_> = with.map(|role| role.name).collect();
+        Self::names_where(|role| role.permissions().any(|own| own == permission))
+    }
+
+    /// Like [`Self::names_with`], but without the roles that have `permission` only for other kinds.
+    pub fn names_for_kind(permission: Permission, kind: &str) -> String {
+        Self::names_where(|role| {
+            role.parts
+                .iter()
+                .any(|(own, kinds)| own.contains(&permission) && (kinds.is_empty() || kinds.contains(&kind)))
+        })
+    }
+
+    fn names_where(is_wanted: impl Fn(&Self) -> bool) -> String {
+        let names: Vec<_> = Self::ALL.iter().filter(|role| is_wanted(role)).map(|role| role.name).collect();
         match names.split_last() {
             Some((last, others)) if !others.is_empty() => format!("{} or {last}", others.join(", ")),
             _ => names.concat(),

@@ -1,5 +1,6 @@
 //! Converts the ids of other systems to parts of names, in the same way for lists and for connectors.
 
+use std::borrow::Cow;
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,7 +16,8 @@ pub const DEV_EUI_LABEL: &str = "dev_eui";
 /// The label that gives a device its address at an OPC UA or BACnet connector, unless a person has stated one.
 pub const TAG_LABEL: &str = "tag";
 
-/// A connector asks for exchanged sensors when its last answer is this old. An exchange waits that long before it answers.
+/// A connector asks for exchanged sensors when its last answer is this old. An exchange waits that long before it answers,
+/// and so does a change of a connected device's address.
 pub const SENSOR_CHECK_PERIOD: Duration = Duration::from_secs(2);
 
 /// Maximum length of a part of a name.
@@ -45,6 +47,18 @@ pub fn eui(id: &str) -> Option<String> {
 /// The form in which the ids of sensors are compared.
 pub fn sensor_key(id: &str) -> String {
     eui(id).unwrap_or_else(|| name_part(id))
+}
+
+/// A hash that is the same for all spellings of an id. A shard computes it for each device, so it allocates nothing for
+/// a usual id.
+pub fn address_hash(id: &str) -> u64 {
+    const FNV_OFFSET: u64 = 0xcbf2_9ce4_8422_2325;
+    const FNV_PRIME: u64 = 0x0100_0000_01b3;
+    let is_plain = id.is_ascii() && id.len() <= NAME_PART_BYTES_MAX;
+    let plain = if is_plain { Cow::Borrowed(id) } else { Cow::Owned(name_part(id)) };
+    let letters = plain.bytes().filter(u8::is_ascii_alphanumeric).map(|letter| letter.to_ascii_lowercase());
+    let prefix_length = if letters.clone().take(3).eq(*b"eui") { 3 } else { 0 };
+    letters.skip(prefix_length).fold(FNV_OFFSET, |hash, letter| (hash ^ u64::from(letter)).wrapping_mul(FNV_PRIME))
 }
 
 /// The id that a person has given a device's sensor: that of an `exchanged` sensor, or else the label with its DevEUI.

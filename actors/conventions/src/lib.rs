@@ -48,8 +48,8 @@ pub use drill::{
 pub use duration::{duration_text, parse_duration};
 pub use erased::ErasedSpans;
 pub use foreign_id::{
-    DEV_EUI_LABEL, ID_LABEL, KNOWN_AS_LABEL, NAME_PART_BYTES_MAX, SENSOR_CHECK_PERIOD, TAG_LABEL, ascii_letters, eui,
-    name_part, sensor_id, sensor_key, stated_sensor_id,
+    DEV_EUI_LABEL, ID_LABEL, KNOWN_AS_LABEL, NAME_PART_BYTES_MAX, SENSOR_CHECK_PERIOD, TAG_LABEL, address_hash,
+    ascii_letters, eui, name_part, sensor_id, sensor_key, stated_sensor_id,
 };
 pub use holder::{Holder, HolderKind, SCHEDULE_PREFIX};
 pub use holidays::Country;

@@ -70,3 +70,9 @@ inputs:
   - kind: sharing_station
     attribute: isReturning
     without: The service assumes that the station is open for returns.
+  - kind: sharing_station
+    attribute: numDocksAvailable
+    without: The service assumes that all places without a vehicle are free.
+  - kind: sharing_station
+    attribute: offline
+    without: The service assumes that the station is installed.

@@ -15,8 +15,10 @@ use kvarter_conventions::{Calendar, upgrade};
 
 use crate::erasures::ReadingErasures;
 use crate::fieldbus;
+use crate::formula::{FormulaError, Formulas};
 use crate::interval::SilenceRules;
 use crate::kind::{Class, DocumentError, Kind};
+use crate::message::FormulaDocument;
 use crate::town::TownSettings;
 pub use renewal::Renewal;
 
@@ -28,7 +30,13 @@ const SERVICE_IDENTIFYING_NUMBER: u16 = 10;
 /// The kinds by name. Cheap to clone.
 #[derive(Clone, Debug, Default)]
 pub struct Catalog {
+    /// With the attributes and alarm rules that formulas add.
     kinds: Arc<BTreeMap<String, Arc<Kind>>>,
+    /// Without them.
+    stored: Arc<BTreeMap<String, Arc<Kind>>>,
+    formulas: Arc<Formulas>,
+    /// The documents from which `formulas` was read.
+    formula_documents: Arc<[Bytes]>,
     /// The kinds as they were read, by their documents.
     read: Arc<BTreeMap<Bytes, Arc<Kind>>>,
     /// By the kind's name; derived at the first use.
@@ -66,10 +74,53 @@ impl Catalog {
             };
             read.insert(document.clone(), kind);
         }
-        let kinds = read.values().map(|kind| (kind.name.clone(), Arc::clone(kind))).collect();
+        let stored = read.values().map(|kind| (kind.name.clone(), Arc::clone(kind))).collect();
+        let of_formulas = documents.iter().filter(|(key, _)| key.starts_with(Formulas::DOCUMENT_PREFIX));
+        let formula_documents: Arc<[Bytes]> = of_formulas.map(|(_, document)| document.clone()).collect();
+        // Readers recognise an unchanged kind or formula by its address.
+        let is_unchanged = formula_documents == self.formula_documents && read.keys().eq(self.read.keys());
+        let formulas = if is_unchanged {
+            Arc::clone(&self.formulas)
+        } else {
+            Arc::new(Formulas::read(&formula_documents, &stored))
+        };
         let town = Arc::new(TownSettings::read(documents)?);
         let erasures = self.erasures.updated(documents)?;
-        Ok(Self { kinds: Arc::new(kinds), read: Arc::new(read), town, erasures, ..Self::default() })
+        let catalog = Self { formula_documents, read: Arc::new(read), town, erasures, ..Self::default() };
+        Ok(catalog.with_kinds(stored, formulas))
+    }
+
+    fn with_kinds(self, stored: BTreeMap<String, Arc<Kind>>, formulas: Arc<Formulas>) -> Self {
+        let mut kinds = stored.clone();
+        kinds.extend(formulas.kinds().clone());
+        Self { kinds: Arc::new(kinds), stored: Arc::new(stored), formulas, silence: Arc::default(), ..self }
+    }
+
+    pub fn formulas(&self) -> &Formulas {
+        &self.formulas
+    }
+
+    /// The catalog as it would be with `document` in place of the formula with its name, and with `new_kind` if it has no
+    /// kind of that name. Fails if that formula does not fit, or if another would no longer fit.
+    pub fn with_formula(&self, document: &FormulaDocument, new_kind: Option<Kind>) -> Result<Self, FormulaError> {
+        let mut stored = BTreeMap::clone(&self.stored);
+        if let Some(kind) = new_kind {
+            stored.entry(kind.name.clone()).or_insert_with(|| Arc::new(kind));
+        }
+        let formulas = Arc::new(self.formulas.with(document, &stored)?);
+        Ok(Self { read: Arc::default(), ..self.clone() }.with_kinds(stored, formulas))
+    }
+
+    /// Fails if a formula would no longer fit once `kind` is stored.
+    pub fn check_formulas_with(&self, kind: &Kind) -> Result<(), String> {
+        let mut stored = BTreeMap::clone(&self.stored);
+        stored.insert(kind.name.clone(), Arc::new(kind.clone()));
+        self.formulas.check_kinds(&stored)
+    }
+
+    /// The kind `name` without what formulas add to it.
+    pub fn stored_kind(&self, name: &str) -> Option<&Arc<Kind>> {
+        self.stored.get(name)
     }
 
     /// The same kinds in a town with these settings.
@@ -168,7 +219,7 @@ impl Catalog {
 impl FromIterator<Kind> for Catalog {
     fn from_iter<I: IntoIterator<Item = Kind>>(kinds: I) -> Self {
         let kinds = kinds.into_iter().map(|kind| (kind.name.clone(), Arc::new(kind)));
-        Self { kinds: Arc::new(kinds.collect()), ..Self::default() }
+        Self::default().with_kinds(kinds.collect(), Arc::default())
     }
 }
 

@@ -30,6 +30,7 @@ mod summary;
 mod yaml;
 
 pub use alarm::{AlarmRule, Limit, SEVERITIES, Side, Trigger, is_named, severity_rank};
+pub(crate) use check::is_item_name;
 pub use check::{KindError, TEXTS_BYTES_MAX};
 pub use class::{ADVICE_NUMBER, MODE_NUMBER, PROBLEM_BYTES_MAX, READINGS_HEARD, STATUS};
 pub use document::DocumentError;
@@ -55,7 +56,7 @@ macro_rules! same_fields {
     (Attribute: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, unit, minimum, maximum, values, writable, interval_s, tolerance, change_interval_s,
             change_max, derived, weekly_profile, bytes_max, summary, property, refers_to, time, shared_columns,
-            personal_days, description, description_in, title, group, standard, about_people)
+            personal_days, description, description_in, title, group, standard, about_people, formula)
     };
     (CommandKind: $then:ident!($($arguments:tt)*)) => {
         $then!($($arguments)* name, description, sets, hold_s, title)
@@ -228,6 +229,9 @@ pub struct Attribute {
     /// It cannot be published, although its kind is about things.
     #[serde(default)]
     pub about_people: bool,
+    /// The name of the formula that adds it to the kind. Empty: it is the kind's own.
+    #[serde(default)]
+    pub formula: String,
     /// Readings that are not plausible have the quality *uncertain*.
     #[serde(default)]
     pub plausible: Plausibility,

@@ -20,4 +20,6 @@ macro_rules! versions {
 versions! {
     SAFE_DEFAULTS_VERSION = 13: "what the safe defaults store",
     STATED_USE_VERSION = 13: "use as the supplier states it",
+    ADDRESS_TIMES_VERSION = 13: "the earlier addresses of devices",
+    FORMULAS_VERSION = 13: "formulas",
 }

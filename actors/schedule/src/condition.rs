@@ -1,21 +1,27 @@
-//! A condition of a schedule: a rule about one reading, in the syntax of alarm rules.
+//! A condition of a schedule: a rule about present readings, in the syntax of alarm rules and formulas.
 //!
 //! ```text
 //! gauge-1.currentLevel > 1.8 hysteresis 1.2 for 60s clear_after 5m
 //! quay/cabinet-1.doorOpen = true
+//! gauge-1.currentLevel - gauge-2.currentLevel > 0.3 and not pump-1.status = blocked
 //! ```
 //!
-//! [`Condition::split`] needs only the text, and [`Condition::bind`] the sensor's kind. [`Condition::step`] follows the
+//! [`ConditionText::parse`] needs only the text, and [`Condition::bind`] the sensors' kinds. [`Condition::step`] follows the
 //! readings that a [`Sensor`] trusts.
 
+mod text;
+
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
-use kvarter_control::kinds::alarm::text;
+use kvarter_control::kinds::alarm::text as fault;
 use kvarter_control::{Class, Quality, Reported, Time, Value, ValueRef};
-use kvarter_conventions::DeviceName;
+use kvarter_model::formula::{InputSource, value_code};
 use kvarter_model::kind::{AlarmRule, Limit, Trigger, is_named};
 use kvarter_model::{Attribute, AttributeNumber, Kind};
+
+pub use self::text::ConditionText;
 
 /// Longest condition, bytes. The record stores it beside its state.
 pub const CONDITION_BYTES_MAX: usize = 300;
@@ -29,13 +35,13 @@ const QUIET_MAX: Duration = Duration::from_hours(30);
 /// A reading must pass the end of a hysteresis by this much, since 1.8 − 1.2 is not exactly 0.6.
 const TOLERANCE: f64 = 1e-9;
 
-const FORM: &str = "a condition is `DEVICE.ATTRIBUTE > LIMIT`, `… < LIMIT` or `… = VALUE`, possibly with \
-                    `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, such as 90s, 15m or 2h; a number has no unit";
+const FORM: &str = "a condition is `DEVICE.ATTRIBUTE > LIMIT`, `… < LIMIT`, `… = VALUE`, or written like a formula, \
+                    possibly with `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, such as 90s, 15m or 2h; a number has no unit";
 
-/// A rule for the readings of one kind.
+/// A rule for sensors of known kinds.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Condition {
-    /// [`Trigger::Beyond`] or [`Trigger::Is`].
+    /// [`Trigger::Beyond`] or [`Trigger::Is`] for the first sensor, or [`Trigger::Holds`].
     pub trigger: Trigger,
     /// The rule must hold this long before the condition is met.
     pub lasting: Duration,
@@ -64,44 +70,27 @@ pub struct Sensor<'a> {
 }
 
 impl Condition {
-    /// The sensor, as `DEVICE` or `DISTRICT/DEVICE`, and the rule for [`Self::bind`].
-    pub fn split(condition: &str) -> Result<(String, String), String> {
-        if condition.len() > CONDITION_BYTES_MAX {
-            return Err(format!("a condition has at most {CONDITION_BYTES_MAX} bytes"));
+    /// Reads `text` for sensors of these `kinds`, one for each of [`ConditionText::sensors`].
+    pub fn bind(text: &ConditionText, kinds: &[Arc<Kind>]) -> Result<Self, String> {
+        if let Some(record) = kinds.iter().find(|kind| kind.class == Class::Record) {
+            return Err(format!("a {} is a record, and has no readings", record.name));
         }
-        let index = condition.find(['>', '<', '=']).ok_or(FORM)?;
-        let (reading, comparison) = condition.split_at(index);
-        let (sign, rest) = comparison.split_at(1);
-        let (sensor, attribute) = reading.trim().rsplit_once('.').ok_or(FORM)?;
-        let words: Vec<&str> = rest.split_whitespace().collect();
-        let is_plain = !condition.contains(|sign: char| sign.is_control() || ['"', '\\'].contains(&sign));
-        if words.is_empty() || rest.contains(['>', '<', '=']) || !is_plain {
-            return Err(FORM.to_owned());
+        let rule = text.rule();
+        let parsed = AlarmRule::parse_with(&format!("condition low: {rule}"), &kinds[0], &kinds[1..]);
+        if parsed.is_err() && text.is_plain() {
+            check_numbers(&rule)?;
         }
-        let sensor = sensor.to_ascii_lowercase();
-        let full_name = kvarter_control::resolve(&sensor, "any/twin");
-        DeviceName::from_short(&full_name).map_err(|error| format!("`{sensor}` is no device: {error}"))?;
-        Ok((sensor, format!("{attribute} {sign} {}", words.join(" "))))
-    }
-
-    /// Reads the rule of [`Self::split`] for a sensor of `kind`.
-    pub fn bind(rule: &str, kind: &Kind) -> Result<Self, String> {
-        if kind.class == Class::Record {
-            return Err(format!("a {} is a record, and has no readings", kind.name));
-        }
-        check_numbers(rule)?;
-        let parsed = AlarmRule::parse(&format!("condition low: {rule}"), kind);
         // The form of an alarm rule has a name and a severity.
         let alarm = parsed.map_err(|fault| if fault.contains("SEVERITY") { FORM.to_owned() } else { fault })?;
-        if !matches!(alarm.trigger, Trigger::Beyond { .. } | Trigger::Is { .. }) {
+        if !matches!(alarm.trigger, Trigger::Beyond { .. } | Trigger::Is { .. } | Trigger::Holds { .. }) {
             return Err(FORM.to_owned());
         }
         Ok(Self { trigger: alarm.trigger, lasting: alarm.lasting, clear_after: alarm.clear_after.unwrap_or_default() })
     }
 
     /// The state at `now`. The error says which reading cannot be trusted; the state then stays as it was.
-    pub fn step(&self, before: Latch, sensor: &Sensor<'_>, now: Time) -> Result<Latch, String> {
-        let holds = self.holds(before.is_met, sensor, now)?;
+    pub fn step(&self, before: Latch, sensors: &[Sensor<'_>], now: Time) -> Result<Latch, String> {
+        let holds = self.holds(before.is_met, sensors, now)?;
         let since = before.changing_since.filter(|since| !since.is_ahead_of(now)).unwrap_or(now);
         let delay = if holds { self.lasting } else { self.clear_after };
         if holds == before.is_met || now.since(since) >= delay {
@@ -112,7 +101,8 @@ impl Condition {
         Ok(Latch { changing_since: Some(since), ..before })
     }
 
-    fn holds(&self, was_met: bool, sensor: &Sensor<'_>, now: Time) -> Result<bool, String> {
+    fn holds(&self, was_met: bool, sensors: &[Sensor<'_>], now: Time) -> Result<bool, String> {
+        let sensor = &sensors[0];
         match &self.trigger {
             Trigger::Beyond { attribute, side, limit, hysteresis } => {
                 let number = sensor.trusted(*attribute, now)?.number();
@@ -124,6 +114,17 @@ impl Condition {
                 Ok(number.zip(limit).is_some_and(|(number, limit)| side.has(number, limit, margin)))
             }
             Trigger::Is { attribute, value } => Ok(is_named(sensor.trusted(*attribute, now)?, value)),
+            // Every reading must be trusted, also one that could not change the outcome.
+            Trigger::Holds { program, text: written } => {
+                let mut values = Vec::new();
+                for input in program.terms.iter().filter_map(|term| term.input()) {
+                    let other = if let InputSource::Named(index) = input.source { index.try_into().ok() } else { None };
+                    let sensor = other.map_or(sensor, |index: usize| &sensors[index + 1]);
+                    values.push(value_code(sensor.trusted(input.attribute.number, now)?));
+                }
+                let value = program.value(&|index| values[index]);
+                value.map(|truth| truth != 0.0).ok_or_else(|| fault::input_missing(sensor.name, written))
+            }
             Trigger::Ignored { .. } | Trigger::Uncertain { .. } | Trigger::Silent => Ok(false),
         }
     }
@@ -133,6 +134,11 @@ impl Condition {
 fn check_numbers(rule: &str) -> Result<(), String> {
     let words: Vec<&str> = rule.split(' ').collect();
     let mut amounts = words.windows(2).filter(|pair| [">", "<", "hysteresis"].contains(&pair[0])).map(|pair| pair[1]);
+    if let [_, "=", value, ..] = words[..]
+        && value.contains('.')
+    {
+        return Err(format!("the attribute is never `{value}`; to compare it with another sensor, write `==`"));
+    }
     let is_number = |word: &str| word.trim_start_matches('-').starts_with(|sign: char| sign.is_ascii_digit());
     match amounts.find(|word| is_number(word) && word.parse::<f64>().is_err()) {
         Some(word) if word.contains(',') => Err(format!("`{word}`: write a decimal point, such as 1.8")),
@@ -145,12 +151,12 @@ impl<'a> Sensor<'a> {
     /// The value of an attribute, unless it is missing, too old, uncertain or out of range. The error is a text of the
     /// kind `alarm`.
     pub fn trusted(&self, number: AttributeNumber, now: Time) -> Result<ValueRef<'a>, String> {
-        let Some(attribute) = self.kind.attribute(number) else { return Err(text::input_missing(self.name, number)) };
+        let Some(attribute) = self.kind.attribute(number) else { return Err(fault::input_missing(self.name, number)) };
         let name = &attribute.name;
         let Some(reported) = self.reported.get(&number).filter(|_| !self.is_stated(attribute)) else {
             let default = self.kind.safe_state.get(name).map(Value::as_ref);
             let property = self.stated.get(&number).copied().or(default).filter(|_| attribute.property);
-            return property.ok_or_else(|| text::input_missing(self.name, name));
+            return property.ok_or_else(|| fault::input_missing(self.name, name));
         };
         if let Some(age_max) = self.age_max(attribute)
             && now.since(self.confirmed(attribute, reported)) > age_max
@@ -161,12 +167,12 @@ impl<'a> Sensor<'a> {
                 120..86_400 => format!("{} min", seconds / 60),
                 _ => format!("{} h", seconds / 3_600),
             };
-            return Err(text::input_stale(self.name, name, age));
+            return Err(fault::input_stale(self.name, name, age));
         }
         match reported.quality {
-            Quality::Uncertain => Err(text::input_uncertain(self.name, name)),
+            Quality::Uncertain => Err(fault::input_uncertain(self.name, name)),
             Quality::Good if attribute.allows(reported.value) => Ok(reported.value),
-            Quality::Good | Quality::OutOfRange => Err(text::input_out_of_range(self.name, name)),
+            Quality::Good | Quality::OutOfRange => Err(fault::input_out_of_range(self.name, name)),
         }
     }
 
@@ -180,7 +186,9 @@ impl<'a> Sensor<'a> {
         let signs = self.kind.attributes.iter().filter(|sign| self.kind.is_sign_of_life(sign));
         let age_max = match attribute.stale_after_us().or_else(|| signs.filter_map(Attribute::stale_after_us).min()) {
             Some(age_us) => Duration::from_micros(age_us.unsigned_abs()),
-            None if self.kind.class == Class::Device && !attribute.derived => self.silent_after.unwrap_or(QUIET_MAX),
+            None if self.kind.class == Class::Device && (!attribute.derived || attribute.is_computed()) => {
+                self.silent_after.unwrap_or(QUIET_MAX)
+            }
             None => return None,
         };
         Some(age_max.max(AGE_MAX_MIN))
@@ -190,9 +198,10 @@ impl<'a> Sensor<'a> {
         attribute.property && self.stated.contains_key(&attribute.number)
     }
 
-    /// A value that is reported only when it changes is as recent as the device's last sign of life.
+    /// A value that is reported only when it changes is as recent as the device's last sign of life. The inputs of a formula
+    /// may be those of other devices.
     fn confirmed(&self, attribute: &Attribute, reported: &Reported<'_>) -> Time {
-        if attribute.interval_s > 0 {
+        if attribute.interval_s > 0 || attribute.is_computed() {
             return reported.observed;
         }
         let signs = self.kind.attributes.iter().filter(|sign| self.kind.is_sign_of_life(sign));
@@ -220,7 +229,8 @@ mod tests {
     }
 
     fn bound(condition: &str, kind: &Kind) -> Result<Condition, String> {
-        Condition::bind(&Condition::split(condition)?.1, kind)
+        let text = ConditionText::parse(condition)?;
+        Condition::bind(&text, &Vec::from_iter(text.sensors().iter().map(|_| Arc::new(kind.clone()))))
     }
 
     fn gauge(kind: &Kind, level: f64, observed_s: i64, quality: Quality) -> Sensor<'_> {
@@ -242,7 +252,7 @@ mod tests {
         let mut now_s = 0;
         levels.map(|level| {
             now_s += 30;
-            latch = condition.step(latch, &gauge(&kind, level, now_s, Quality::Good), second(now_s)).unwrap();
+            latch = condition.step(latch, &[gauge(&kind, level, now_s, Quality::Good)], second(now_s)).unwrap();
             latch.is_met.into()
         })
     }
@@ -265,14 +275,38 @@ mod tests {
         let kind = Kind::from_yaml(GAUGE).unwrap();
         let stored = Latch { is_met: false, changing_since: Some(second(7_200)) };
         let condition = bound("g.level > 1 for 60s", &kind).unwrap();
-        let latch = condition.step(stored, &gauge(&kind, 2.0, 5, Quality::Good), second(5)).unwrap();
+        let latch = condition.step(stored, &[gauge(&kind, 2.0, 5, Quality::Good)], second(5)).unwrap();
         assert_eq!(latch.changing_since, Some(second(5)));
     }
 
     #[test]
     fn spaces_and_the_case_of_a_device_do_not_matter() {
-        let split = Condition::split(" Quay/Gauge-1.level>1.8  for 2m ").unwrap();
-        assert_eq!(split, ("quay/gauge-1".to_owned(), "level > 1.8 for 2m".to_owned()));
+        let text = ConditionText::parse(" Quay/Gauge-1.level>1.8  for 2m ").unwrap();
+        assert_eq!(text.to_string(), "quay/gauge-1.level > 1.8 for 2m");
+        let mut text = ConditionText::parse("G-1.level  - hill/g.level>0.5 and g-1.open clear_after 2m").unwrap();
+        assert_eq!(text.sensors(), ["g-1", "hill/g"]);
+        text.rename(|sensor| (sensor == "g-1").then(|| "quay/h".to_owned()));
+        assert_eq!(text.to_string(), "quay/h.level - hill/g.level>0.5 and quay/h.open clear_after 2m");
+    }
+
+    #[test]
+    fn a_condition_in_the_language_of_formulas_needs_to_trust_all_its_sensors() {
+        assert_eq!(follow("g.level >= 1 and not level * 2 > 5 for 30s", [1.0, 1.0, 3.0]), [0, 1, 0]);
+        for condition in ["g.level = 2", "g. level > 1", "g.level > 3/2", "g.level * 2 - g.level == 2"] {
+            assert_eq!(follow(condition, [1.0, 2.0]), [0, 1], "{condition}");
+        }
+        let kind = Kind::from_yaml(GAUGE).unwrap();
+        let is_met = |condition, quality| {
+            let sensors = [gauge(&kind, 3.0, 0, Quality::Good), Sensor { name: "h", ..gauge(&kind, 1.0, 0, quality) }];
+            bound(condition, &kind).unwrap().step(Latch::default(), &sensors, second(1)).map(|it| it.is_met)
+        };
+        assert_eq!(is_met("g.level > h.level", Quality::Good), Ok(true));
+        assert_eq!(is_met("g.level-h.level > 2 or h.level-g.level > 0", Quality::Good), Ok(false));
+        assert_eq!(
+            is_met("g.level > 1 or h.level > 1", Quality::Uncertain).unwrap_err(),
+            "h: `level` is frozen or implausible"
+        );
+        is_met("g.level / (h.level - 1) > 1", Quality::Good).unwrap_err();
     }
 
     #[test]
@@ -280,8 +314,12 @@ mod tests {
         let kind = Kind::from_yaml(GAUGE).unwrap();
         for (condition, fault) in [
             ("level > 1", "a condition is"),
-            ("g.level >= 1", "a condition is"),
+            ("g.level >> 1", "expected a name or a number"),
+            ("g.level + h.open > 1", "this needs a number"),
+            ("mean(g.level, 1h) > 1", "a condition compares present values"),
+            ("g.level > h.level hysteresis 1", "only a limit has a hysteresis"),
             ("g.level > 1 for ever", "a condition is"),
+            ("g.level = h.level", "the attribute is never `h.level`"),
             ("g.level > 1.8 hysteresis 1,2", "`1,2`: write a decimal point"),
             ("g.level > 1.8m", "`1.8m`: write the number without a unit"),
             ("g.depth > 1", "`depth` is not a numeric attribute"),
@@ -297,7 +335,7 @@ mod tests {
         let kind = Kind::from_yaml(GAUGE).unwrap();
         let fault = |condition, level, observed_s, quality| {
             let sensor = gauge(&kind, level, observed_s, quality);
-            bound(condition, &kind).unwrap().step(Latch::default(), &sensor, second(200)).unwrap_err()
+            bound(condition, &kind).unwrap().step(Latch::default(), &[sensor], second(200)).unwrap_err()
         };
         assert_eq!(fault("g.level > 1", 2.0, 19, Quality::Good), "g: `level` is older than 3 min");
         assert_eq!(fault("g.level > 1", 2.0, 20, Quality::Uncertain), "g: `level` is frozen or implausible");

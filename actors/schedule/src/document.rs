@@ -9,7 +9,7 @@ use kvarter_conventions::{DeviceName, InDistrict as _, Point, SCHEDULE_PREFIX};
 use kvarter_model::{CITY, check_labels};
 use serde::{Deserialize, Serialize};
 
-use crate::condition::Condition;
+use crate::condition::ConditionText;
 use crate::days::{Days, Weekdays};
 use crate::error::{Mistake, ScheduleError, check_count};
 use crate::hours::Hours;
@@ -159,8 +159,8 @@ impl Document {
         rewrite::<Days>(&mut self.except);
         rewrite::<Hours>(&mut self.hours);
         for condition in &mut self.when {
-            if let Ok((sensor, rule)) = Condition::split(condition) {
-                *condition = format!("{sensor}.{rule}");
+            if let Ok(text) = ConditionText::parse(condition) {
+                *condition = text.to_string();
             }
         }
     }

@@ -4,10 +4,11 @@ use std::collections::BTreeMap;
 
 use kvarter_control::{Class, Value};
 use kvarter_conventions::district_of_short;
+use kvarter_model::version::FORMULAS_VERSION;
 use kvarter_model::{Attribute, CITY, Catalog, Kind, TITLE_BYTES_MAX, ValueType};
 use serde::Deserialize as _;
 
-use crate::condition::Condition;
+use crate::condition::ConditionText;
 use crate::document::{DOCUMENT_BYTES_MAX, Document, schedule_name};
 use crate::error::{Mistake, ScheduleError, check_count};
 use crate::times::Times;
@@ -51,7 +52,10 @@ impl Schedule {
         let kind = kind(&document.kind, catalog)?;
         let times = Times::read(&document, catalog.calendar())?;
         for (index, text) in document.when.iter().enumerate() {
-            Condition::split(text).map_err(|form| Mistake::Malformed.of(format!("when[{index}]"), text, form))?;
+            let malformed = |problem| Mistake::Malformed.of(format!("when[{index}]"), text, problem);
+            if !ConditionText::parse(text).map_err(malformed)?.is_plain() && !catalog.knows(FORMULAS_VERSION) {
+                return Err(malformed(catalog.refusal("conditions with several parts", FORMULAS_VERSION)));
+            }
         }
         let set = values("set", &document.set, kind)?;
         let otherwise = values("otherwise", &document.otherwise, kind)?;

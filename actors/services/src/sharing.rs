@@ -181,9 +181,16 @@ impl Service for Sharing {
     }
 }
 
-/// Whether the station reports that it is closed for rentals or returns. A station that reports neither is open.
+/// Whether the station reports that it is closed for rentals or returns, or offline. Otherwise it counts as open.
 fn is_closed(station: Twin<'_, SharingStation>) -> bool {
-    station.is_renting() == Some(false) || station.is_returning() == Some(false)
+    station.is_renting() == Some(false) || station.is_returning() == Some(false) || station.offline() == Some(true)
+}
+
+/// The station's capacity, without the docks that are out of order or hold a broken vehicle.
+fn usable_places(station: Twin<'_, SharingStation>) -> Option<i64> {
+    let capacity = station.capacity().filter(|capacity| *capacity > 0)?;
+    let Some(docks) = station.num_docks_available() else { return Some(capacity) };
+    Some(capacity.min(docks.saturating_add(station.num_vehicles_available()?)))
 }
 
 /// Whether the job has ended while the clocks were ahead. Its stations must not wait for that time.
@@ -245,7 +252,7 @@ impl Sharing {
 impl<'a> Station<'a> {
     fn read(twin: Twin<'a, SharingStation>) -> Option<Self> {
         let available = twin.num_vehicles_available()?;
-        let capacity = twin.capacity().filter(|capacity| *capacity > 0)?;
+        let capacity = usable_places(twin)?;
         Some(Self {
             twin,
             place: twin.place()?,
@@ -278,7 +285,7 @@ fn missed_rentals(moves: &[Move<'_>], mean_rentals: f64) -> f64 {
 
 /// The vehicles and the places of a station.
 fn filling(station: Twin<'_, SharingStation>) -> [f64; 2] {
-    [station.num_vehicles_available(), station.capacity()].map(|count| count.unwrap_or_default() as f64)
+    [station.num_vehicles_available(), usable_places(station)].map(|count| count.unwrap_or_default() as f64)
 }
 
 fn explain_move(station: Twin<'_, SharingStation>, job: Twin<'_, Job>) -> Option<Reason<kinds::Sharing>> {
@@ -339,7 +346,9 @@ fn order(scope: &mut Scope<'_, Sharing>, &Move { ref from, ref to, quantity }: &
 
 #[cfg(test)]
 mod tests {
-    use kvarter_control::kinds::sharing_station::{CAPACITY, FORM_FACTOR, IS_RENTING, IS_RETURNING};
+    use kvarter_control::kinds::sharing_station::{
+        CAPACITY, FORM_FACTOR, IS_RENTING, IS_RETURNING, NUM_DOCKS_AVAILABLE, OFFLINE,
+    };
     use kvarter_control::test_harness::{Harness, at};
 
     use super::*;
@@ -410,11 +419,17 @@ mod tests {
 
     #[test]
     fn a_closed_station_gets_no_move_and_is_not_counted_as_empty_until_it_opens() {
-        for (closed, flag) in [("a/empty", IS_RENTING), ("a/empty", IS_RETURNING), ("a/full", IS_RENTING)] {
+        let cases = [
+            ("a/empty", IS_RENTING, false),
+            ("a/empty", IS_RETURNING, false),
+            ("a/empty", OFFLINE, true),
+            ("a/full", IS_RENTING, false),
+        ];
+        for (closed, flag, when_closed) in cases {
             let mut city = Harness::new::<Sharing>();
             add_station(&mut city, "a/empty", 0.0, 0);
             add_station(&mut city, "a/full", 500.0, 19);
-            city.report(closed, flag, false);
+            city.report(closed, flag, when_closed);
             city.run();
             assert_eq!(city.names::<Job>(), [""; 0]);
             assert_eq!(city.metric(sharing::EMPTY_STATIONS), Some(i64::from(closed != "a/empty")));
@@ -426,10 +441,22 @@ mod tests {
             assert!(!city.fallback().contains("`isRe"), "{}", city.fallback());
 
             city.advance(Duration::from_mins(5));
-            city.report(closed, flag, true);
+            city.report(closed, flag, !when_closed);
             city.run();
             assert_eq!(city.names::<Job>().len(), 1);
             assert_eq!(city.metric(sharing::EMPTY_STATIONS), Some(1));
+        }
+    }
+
+    #[test]
+    fn a_station_is_filled_to_half_of_its_working_docks() {
+        for (docks, moved) in [(0, None), (8, Some(4)), (20, Some(9))] {
+            let mut city = Harness::new::<Sharing>();
+            add_station(&mut city, "a/empty", 0.0, 0);
+            add_station(&mut city, "a/full", 500.0, 19);
+            city.report("a/empty", NUM_DOCKS_AVAILABLE, docks);
+            city.run();
+            assert_eq!(city.names::<Job>().first().and_then(|job| city.in_force(job, job::QUANTITY)), moved);
         }
     }
 

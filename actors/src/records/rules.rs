@@ -41,7 +41,7 @@ pub(crate) struct RecordContext<'a> {
     pub(crate) caller: &'a str,
 }
 
-type RightsCheck = fn(&RecordWrite<'_>, &Rights, &ShardState) -> Result<(), String>;
+type RightsCheck = fn(&RecordWrite<'_>, &Rights, &ShardState, &Catalog) -> Result<(), String>;
 
 /// The checks of one kind, in the order in which a write meets them.
 struct Rules {
@@ -70,29 +70,29 @@ const NONE: Rules = Rules {
 const RULES: [Rules; 12] = [
     Rules {
         applies_to: |kind| kind.has(kinds::data_set::PUBLISHED_KIND.key),
-        rights: Some(|_, rights, _| data_set::check_rights(rights)),
+        rights: Some(|_, rights, _, _| data_set::check_rights(rights)),
         content: data_set::check,
         ..NONE
     },
     Rules { applies_to: Kind::is_schedule, rights: Some(schedule::check_rights), content: schedule::check, ..NONE },
     Rules {
         applies_to: Kind::is_trial,
-        rights: Some(trial::check_rights),
+        rights: Some(|write, rights, state, _| trial::check_rights(write, rights, state)),
         content: trial::check,
         retirement: |_, record, _| Err(trial::refusal_to_retire(record)),
         ..NONE
     },
     // A rota controls no device, so the permission to edit its record is enough.
-    Rules { applies_to: Kind::is_rota, rights: Some(|_, _, _| Ok(())), content: rota::check, ..NONE },
+    Rules { applies_to: Kind::is_rota, rights: Some(|_, _, _, _| Ok(())), content: rota::check, ..NONE },
     Rules {
         applies_to: |kind| kind.has(playbook::DOCUMENT),
-        rights: Some(playbook::check_rights),
+        rights: Some(|write, rights, _, _| playbook::check_rights(write, rights)),
         content: playbook::check,
         ..NONE
     },
     Rules {
         applies_to: |kind| kind.has(kinds::warning::MESSAGE_TYPE.key),
-        rights: Some(check_may_lead),
+        rights: Some(|_, rights, _, _| check_may_lead(rights)),
         content: warning::check,
         ..NONE
     },
@@ -102,7 +102,7 @@ const RULES: [Rules; 12] = [
                 .iter()
                 .any(|key| kind.has(*key))
         },
-        rights: Some(check_may_lead),
+        rights: Some(|_, rights, _, _| check_may_lead(rights)),
         ..NONE
     },
     // The record of an order (a command to many devices) states with whose permissions the order acts.
@@ -116,6 +116,7 @@ const RULES: [Rules; 12] = [
     Rules { applies_to: |kind| kind.has(link::AUTHOR), change: link::check, ..NONE },
     Rules {
         applies_to: |kind| kind.has(voting::ROUND),
+        rights: Some(|write, rights, _, _| voting::check_rights(write, rights)),
         change: voting::check_round,
         retirement: voting::check_round_retirement,
         ..NONE
@@ -138,8 +139,13 @@ pub(crate) fn needs_rights(kind: &Kind) -> bool {
     rules_of(kind).rights.is_some()
 }
 
-pub(crate) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &ShardState) -> Result<(), Failure> {
-    rules_of(write.kind).rights.map_or(Ok(()), |check| check(write, rights, state)).map_err(forbidden)
+pub(crate) fn check_rights(
+    write: &RecordWrite<'_>,
+    rights: &Rights,
+    state: &ShardState,
+    catalog: &Catalog,
+) -> Result<(), Failure> {
+    rules_of(write.kind).rights.map_or(Ok(()), |check| check(write, rights, state, catalog)).map_err(forbidden)
 }
 
 impl RecordContext<'_> {
@@ -172,7 +178,7 @@ impl RecordContext<'_> {
 
 /// The role `vendor` does not count. A vendor may only set temporary values that override nobody else's, and the steps
 /// of an incident do not keep to these limits.
-fn check_may_lead(_: &RecordWrite<'_>, rights: &Rights, _: &ShardState) -> Result<(), String> {
+fn check_may_lead(rights: &Rights) -> Result<(), String> {
     let text = "to lead incidents and release warnings, you need the role operator or admin for the whole city";
     require(rights.without_vendor().allows_everywhere(Permission::Steer), text)
 }

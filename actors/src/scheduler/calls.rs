@@ -64,7 +64,7 @@ async fn read_twins(ctx: &ShardContext, shard: ShardId, names: Vec<String>) -> V
     let mut unread: Vec<(String, String)> = names.into_iter().map(|name| (name.clone(), name)).collect();
     for _ in 0..=FORMER_NAMES_MAX {
         let names = unread.iter().map(|(_, latest)| latest.clone()).collect();
-        let request = Request::ReadTwins(message::ReadTwins { names, consistency: CONSISTENCY });
+        let request = Request::ReadTwins(message::ReadTwins { names, consistency: CONSISTENCY, with_past: false });
         let Some(Reply::TwinsRead(read)) = call(ctx, shard, request).await else { break };
         let twins: BTreeMap<_, _> = read.twins.into_iter().map(|twin| (twin.name.clone(), twin)).collect();
         for (name, latest) in std::mem::take(&mut unread) {

@@ -103,7 +103,8 @@ impl Tracker {
     /// Recomputes what the schedule demands for its devices, if that may have changed. Returns whether the status to
     /// report in its record may have changed.
     pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
-        let versions = self.watches.iter().map(|watch| copies.sensor_version(&watch.sensor, ctx));
+        let sensors = self.watches.iter().flat_map(|watch| &watch.sensors);
+        let versions = sensors.map(|sensor| copies.sensor_version(sensor, ctx));
         let sensor_versions = if self.is_own { versions.fold(0, u64::wrapping_add) } else { 0 };
         if ctx.now < self.due && sensor_versions == self.sensor_versions {
             return false;

@@ -2,13 +2,14 @@
 //! record. Pure.
 
 use std::collections::BTreeMap;
+use std::sync::Arc;
 use std::time::Duration;
 
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::schedule;
 use kvarter_control::{Reported, Time, ValueRef, resolve};
 use kvarter_conventions::time::SECOND_US;
-use kvarter_schedule::condition::{Condition, Latch, Sensor};
+use kvarter_schedule::condition::{Condition, ConditionText, Latch, Sensor};
 use serde_json::{Value as Json, json};
 
 use super::PlanContext;
@@ -26,15 +27,15 @@ const UNDECIDED_MAX: Duration = Duration::from_mins(4);
 pub(super) struct Watch {
     /// The condition as written in the schedule's document.
     text: String,
-    /// The name of the condition's sensor, as `{district}/{device}`.
-    pub(super) sensor: String,
-    rule: String,
+    /// The names of the condition's sensors, as `{district}/{device}`.
+    pub(super) sensors: Vec<String>,
+    parsed: ConditionText,
     /// The result of the last evaluation, or `None` if the condition was never evaluated.
     pub(super) stored: Option<ConditionState>,
-    /// The stored states of the same rule for other sensors. One of these may be this sensor under a former name, since
-    /// a schedule's text is updated after a rename. They are kept until the sensor's twin is known.
+    /// The stored states of the same rule for other sensors. These may be the same sensors under former names, since
+    /// a schedule's text is updated after a rename. They are kept until the sensors' twins are known.
     predecessors: Vec<Predecessor>,
-    /// Why the sensor's reading is not trusted, or empty if it is trusted. Only the shard with the schedule's record
+    /// Why a reading is not trusted, or empty if all are trusted. Only the shard with the schedule's record
     /// knows this.
     pub(super) fault: String,
     undecided_since: Option<Time>,
@@ -43,8 +44,8 @@ pub(super) struct Watch {
 struct Predecessor {
     /// The condition as it was written.
     text: String,
-    /// `{district}/{device}`
-    sensor: String,
+    /// Each as `{district}/{device}`.
+    sensors: Vec<String>,
     state: ConditionState,
 }
 
@@ -60,19 +61,28 @@ impl Watch {
     pub(super) fn restore(when: &[String], record: &message::ScheduleContent) -> Vec<Self> {
         let cells: Vec<Json> = serde_json::from_str(&record.conditions).unwrap_or_default();
         let (rows, _) = cells.as_chunks::<4>();
+        let sensors_of = |text: &ConditionText| text.sensors().iter().map(|it| resolve(it, &record.name)).collect();
         let watch = |text: &String| {
-            let (sensor, rule) = Condition::split(text).expect("a schedule has valid conditions");
+            let parsed = ConditionText::parse(text).expect("a schedule has valid conditions");
             let stored = rows.iter().find_map(|row| ConditionState::of_row(row, text));
-            let sensor = resolve(&sensor, &record.name);
             let predecessor = |row: &[Json; 4]| {
                 let text = row[0].as_str().filter(|text| !when.iter().any(|kept| kept == text))?;
-                let (sensor, _) = Condition::split(text).ok().filter(|(_, other)| *other == rule)?;
+                let other = ConditionText::parse(text).ok().filter(|other| other.rule() == parsed.rule())?;
                 let state = ConditionState::of_row(row, text)?;
-                Some(Predecessor { text: text.to_owned(), sensor: resolve(&sensor, &record.name), state })
+                Some(Predecessor { text: text.to_owned(), sensors: sensors_of(&other), state })
             };
             let predecessors =
                 if stored.is_none() { rows.iter().filter_map(predecessor).collect() } else { Vec::new() };
-            Self { text: text.clone(), sensor, rule, stored, predecessors, fault: String::new(), undecided_since: None }
+            let sensors = sensors_of(&parsed);
+            Self {
+                text: text.clone(),
+                sensors,
+                parsed,
+                stored,
+                predecessors,
+                fault: String::new(),
+                undecided_since: None,
+            }
         };
         when.iter().map(watch).collect()
     }
@@ -88,29 +98,36 @@ impl Watch {
 
     /// Evaluates the condition. Returns `false`, and leaves the state unchanged, if that is not possible at the moment.
     pub(super) fn advance(&mut self, copies: &mut Copies, ctx: &PlanContext<'_>) -> bool {
-        let sighting = copies.sensor(&self.sensor, ctx);
-        if let Sighting::Found(twin) = &sighting {
-            let is_same = |it: &Predecessor| {
-                it.sensor == twin.name || twin.former_names.iter().any(|former| former.name == it.sensor)
+        let mut twins = Vec::new();
+        let (mut unregistered, mut unknown) = (None, None);
+        for name in &self.sensors {
+            match copies.sensor(name, ctx) {
+                Sighting::Found(twin) => twins.push(twin),
+                Sighting::NotRegistered => unregistered = Some(name),
+                Sighting::Unknown => unknown = Some(name),
+            }
+        }
+        if twins.len() == self.sensors.len() {
+            let is_its_name = |(name, twin): (&String, &Arc<message::Twin>)| {
+                *name == twin.name || twin.former_names.iter().any(|former| former.name == *name)
             };
+            let is_same = |it: &Predecessor| it.sensors.iter().zip(&twins).all(is_its_name);
             let same = std::mem::take(&mut self.predecessors).into_iter().find(is_same);
             self.stored = self.stored.or(same.map(|it| it.state));
         }
         let before = self.stored.map(|state| state.latch).unwrap_or_default();
-        let outcome = match sighting {
-            // If the sensor is out of service, the schedule stops controlling its devices, but reports no fault.
-            Sighting::Found(twin) if twin.availability.as_ref().is_some_and(|it| it.out_of_service.is_some()) => {
-                Some(Err(String::new()))
-            }
-            Sighting::Found(twin) => self.step(before, &twin, ctx),
-            Sighting::NotRegistered => Some(Err(text::about(&self.sensor, text::NOT_REGISTERED))),
-            Sighting::Unknown => None,
+        let outcome = match (unregistered, unknown) {
+            // If a sensor is out of service, the schedule stops controlling its devices, but reports no fault.
+            _ if twins.iter().any(|twin| is_out_of_service(twin)) => Some(Err(String::new())),
+            (Some(name), _) => Some(Err(text::about(name, text::NOT_REGISTERED))),
+            (None, Some(_)) => None,
+            (None, None) => self.step(before, &twins, ctx),
         };
         self.undecided_since = outcome.is_none().then(|| self.undecided_since.unwrap_or(ctx.now));
         let outcome = match outcome {
             Some(outcome) => outcome,
             None if self.undecided_since.is_some_and(|since| ctx.now.since(since) < UNDECIDED_MAX) => return false,
-            None => Err(schedule::text::unreadable(&self.sensor)),
+            None => Err(schedule::text::unreadable(unknown.unwrap_or(&self.sensors[0]))),
         };
         let latch = outcome.as_ref().map_or(before, |latch| *latch);
         self.stored = Some(ConditionState { latch, is_trusted: outcome.is_ok() });
@@ -119,19 +136,24 @@ impl Watch {
         true
     }
 
-    fn step(&self, before: Latch, twin: &message::Twin, ctx: &PlanContext<'_>) -> Option<Result<Latch, String>> {
-        let kind = ctx.catalog.kind(&twin.kind)?;
-        let condition = match Condition::bind(&self.rule, kind) {
+    fn step(
+        &self,
+        before: Latch,
+        twins: &[Arc<message::Twin>],
+        ctx: &PlanContext<'_>,
+    ) -> Option<Result<Latch, String>> {
+        let kinds: Vec<_> = twins.iter().map(|twin| ctx.catalog.kind(&twin.kind).cloned()).collect::<Option<_>>()?;
+        let condition = match Condition::bind(&self.parsed, &kinds) {
             Ok(condition) => condition,
             Err(cause) => return Some(Err(cause)),
         };
-        let sensor = sensor_of(twin, kind);
-        let outcome = condition.step(before, &sensor, ctx.now);
+        let sensors: Vec<_> = twins.iter().zip(&kinds).map(|(twin, kind)| sensor_of(twin, kind)).collect();
+        let outcome = condition.step(before, &sensors, ctx.now);
         let was_trusted = self.stored.is_some_and(|state| state.is_trusted);
         let may_reconnect = was_trusted && ctx.now.since(ctx.started) < RECONNECT_MAX;
         // Evaluate again at time 0, which disables the check of the reading's age. If that succeeds, age is the only
         // problem.
-        let is_only_old = outcome.is_err() && condition.step(before, &sensor, Time(0)).is_ok();
+        let is_only_old = outcome.is_err() && condition.step(before, &sensors, Time(0)).is_ok();
         if may_reconnect && is_only_old { None } else { Some(outcome) }
     }
 }
@@ -152,6 +174,15 @@ impl ConditionState {
         let since_s = self.latch.changing_since.map_or(0, |since| since.0 / SECOND_US);
         [json!(text), json!(self.latch.is_met), json!(self.is_trusted), json!(since_s)]
     }
+}
+
+/// Whether a schedule would steer by an `attribute` of `twin`.
+pub fn is_trusted_by_schedules(twin: &message::Twin, kind: &Kind, attribute: AttributeNumber, now: Time) -> bool {
+    !is_out_of_service(twin) && sensor_of(twin, kind).trusted(attribute, now).is_ok()
+}
+
+fn is_out_of_service(twin: &message::Twin) -> bool {
+    twin.availability.as_ref().is_some_and(|it| it.out_of_service.is_some())
 }
 
 /// Converts a twin into the sensor on which the conditions of schedules are evaluated.

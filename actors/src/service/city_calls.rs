@@ -90,7 +90,7 @@ pub(super) async fn look_up(city: &Inner, lookups: &Lookups) -> Result<Vec<messa
         let names = lookups.names.iter().filter(|name| meta.districts.get(district_of_short(name)) == Some(shard));
         let names: Vec<String> = names.cloned().collect();
         for names in names.chunks(NAMES_PER_CALL) {
-            let request = message::ReadTwins { names: names.to_vec(), consistency: None };
+            let request = message::ReadTwins { names: names.to_vec(), consistency: None, with_past: false };
             let Reply::TwinsRead(read) = call(city, *shard, Request::ReadTwins(request)).await? else {
                 return Err(unexpected(*shard));
             };

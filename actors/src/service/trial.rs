@@ -163,7 +163,8 @@ fn marks(period: DecidedPeriod<'_>, previous_begin: Time, ctx: ServiceContext<'_
     if ctx.catalog.holds_orders {
         marks.add(Mark::Interrupted);
     }
-    for numbers in period.definition.sees.iter().filter_map(|kind| period.members.get(kind)) {
+    for kind in period.definition.sees.iter().filter_map(|kind| ctx.catalog.kind(kind)) {
+        let Some(numbers) = period.members.get(&kind.name) else { continue };
         let twins = numbers.iter().filter_map(|number| ctx.state.device(*number));
         let mut changes = twins.clone().filter_map(|twin| Some(Time(twin.availability()?.changed_us)));
         if changes.any(|changed| (previous_begin..period.begin).contains(&changed)) {
@@ -173,7 +174,7 @@ fn marks(period: DecidedPeriod<'_>, previous_begin: Time, ctx: ServiceContext<'_
         for desired in devices.filter(|twin| twin.exclusion(period.service).is_none()).flat_map(TwinRef::desired) {
             if desired.priority == Priority::Emergency || desired.holder.is_named(playbook::SERVICE) {
                 marks.add(Mark::Incident);
-            } else if desired.priority == Priority::Operator {
+            } else if desired.priority == Priority::Operator && !desired.is_setting(kind) {
                 marks.add(Mark::Operator);
             }
         }

@@ -6,6 +6,7 @@
 //! [`steering`] has the changes that need an operator although they set no value.
 
 mod connectors;
+pub(crate) mod formulas;
 mod imports;
 mod moves;
 mod steering;
@@ -95,6 +96,7 @@ impl<'a> Authorization<'a> {
             | Request::RestoreValues(_)
             | Request::EraseReadings(_)
             | Request::StepSchedules(_)
+            | Request::StoreResults(_)
             | Request::ReadSchedules(_)
             | Request::CountScheduled(_)
             | Request::CountDevices(_) => Err(forbidden("only the cluster itself may ask this")),
@@ -127,7 +129,8 @@ impl<'a> Authorization<'a> {
         let twin = self.twin(name, Permission::Configure)?;
         let Some(kind) = self.catalog.kind(twin.kind()) else { return Ok(()) };
         self.check_removal(twin, "retiring")?;
-        rules::check_rights(&RecordWrite::of_retirement(kind, name, twin), self.rights, self.state)
+        self.check_moved_member(twin, None)?;
+        rules::check_rights(&RecordWrite::of_retirement(kind, name, twin), self.rights, self.state, self.catalog)
     }
 
     fn check_patch(self, patch: &message::PatchDesired) -> Result<(), Failure> {
@@ -135,6 +138,9 @@ impl<'a> Authorization<'a> {
         let Some(kind) = self.catalog.kind(twin.kind()) else {
             return require(self.rights, Permission::Configure, twin.access_target());
         };
+        if patch.corrects_past {
+            require(self.rights, Permission::Configure, twin.access_target())?;
+        }
         if self.rights.allows(Permission::ReadPersonal, twin.access_target()) && is_card_renewal(kind, patch, twin) {
             return Ok(());
         }
@@ -147,7 +153,8 @@ impl<'a> Authorization<'a> {
         if let Some(property) = names.clone().find(|name| ADDRESS_PROPERTIES.contains(&name.as_str())) {
             self.check_address_property(twin, kind, property)?;
         }
-        rules::check_rights(&RecordWrite::of_patch(kind, patch, twin), self.rights, self.state)?;
+        self.check_patched_member(twin, kind, patch)?;
+        rules::check_rights(&RecordWrite::of_patch(kind, patch, twin), self.rights, self.state, self.catalog)?;
         check_personal(self.rights, kind, names, twin.access_target())
     }
 
@@ -187,7 +194,9 @@ impl<'a> Authorization<'a> {
             &RecordWrite::of_registration(kind, device, self.state.device_named(&device.name)),
             self.rights,
             self.state,
+            self.catalog,
         )?;
+        self.check_registered_member(kind, device)?;
         let Some(before) = before else { return Ok(()) };
         if !self.rights.allows(Permission::Read, before) {
             return Err(name_unavailable(&device.name));
@@ -232,6 +241,7 @@ impl<'a> Authorization<'a> {
         if self.state.device_named(name).is_some() {
             self.twin(name, Permission::RunService)?;
         }
+        self.check_results_of_service(name, kind)?;
         let mut read = self.catalog.kind(kind).into_iter().flat_map(|kind| kinds_seen_by(kind));
         match read.find(|read| !self.rights.allows(Permission::Read, Target::without_labels(name, read))) {
             Some(read) => {
@@ -346,7 +356,7 @@ fn require(rights: &Rights, permission: Permission, target: Target<'_>) -> Resul
         "you lack the permission `{}` for `{}`: that needs the role {}, with a scope that contains it",
         permission.name(),
         target.name,
-        Role::names_with(permission)
+        Role::names_for_kind(permission, target.kind)
     );
     Err(forbidden(text))
 }

@@ -37,6 +37,7 @@ mod doubts;
 mod erased_readings;
 mod erasure;
 mod file_deliveries;
+mod formulas;
 mod gains;
 mod guard;
 mod history_changes;
@@ -305,6 +306,7 @@ impl<'a> Decider<'a> {
             Request::UndoCommand(request) => self.undo_command(request),
             Request::AcknowledgeCommands(request) => self.acknowledge_commands(request, rights),
             Request::StepService(request) => self.step_service(request),
+            Request::StoreResults(request) => self.store_results(request),
             Request::StepSchedules(request) => Ok(self.step_schedules(request)),
             Request::CountDevices(request) => self.count_devices(request),
             Request::EraseValues(request) => Ok(self.erase_values(request)),

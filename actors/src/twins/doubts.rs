@@ -26,10 +26,10 @@ pub(crate) enum Trust {
     Lost,
 }
 
-/// Whether a service derives the attribute. The attributes of a plant's connector are also marked as derived, and are
-/// excluded.
+/// Whether a service derives the attribute. The results of formulas and the attributes of a plant's connector are also
+/// marked as derived, and are excluded.
 pub(crate) fn is_derived_by_service(attribute: &Attribute) -> bool {
-    attribute.derived && !fieldbus::is_attribute(&attribute.name)
+    attribute.derived && !attribute.is_computed() && !fieldbus::is_attribute(&attribute.name)
 }
 
 /// Whether the attribute is a result of a service: a derived attribute of a device, or a metric.

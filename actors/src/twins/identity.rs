@@ -39,11 +39,31 @@ pub(crate) fn new_id(name: &str, number: u32, registered_us: i64) -> DeviceId {
     DeviceId::from_message(hasher.digest().max(1)).expect("the hash is not zero")
 }
 
-/// The form in which [`message::EarlierLabels`] has `labels`. Beside each label, it has the words of its value, by
-/// which an erasure finds it, and for a declaration also [`label_digest`] of its key alone.
+/// The form in which [`message::EarlierLabels`] has `labels`. Before each label, it has the words of its value in their
+/// order, by which an erasure finds it. For a declaration, it also has [`label_digest`] of its key alone.
 pub fn label_digests(labels: &BTreeMap<String, String>) -> Vec<u32> {
-    let digests = labels.iter().flat_map(|(key, value)| word_digests(value).chain([label_digest(key, value)]));
+    let digests =
+        labels.iter().flat_map(|(key, value)| label_words(value).map(word_digest).chain([label_digest(key, value)]));
     digests.chain(labels.contains_key(NOT_PERSONAL_LABEL).then(|| label_digest(NOT_PERSONAL_LABEL, ""))).collect()
+}
+
+impl message::EarlierLabels {
+    /// The `labels` that the log entry `index` has replaced.
+    pub fn of(labels: &BTreeMap<String, String>, index: u64, time_us: i64) -> Self {
+        let key_digests = labels.keys().map(|key| label_digest(key, "")).collect();
+        Self { index, time_us, digests: label_digests(labels), key_digests, references: BTreeMap::new() }
+    }
+
+    /// The entry without anything about labels, or `None` if it has nothing else.
+    pub(crate) fn only_references(&self) -> Option<Self> {
+        let Self { index, time_us, .. } = *self;
+        (!self.references.is_empty()).then(|| Self {
+            index,
+            time_us,
+            references: self.references.clone(),
+            ..Self::default()
+        })
+    }
 }
 
 pub fn label_digest(key: &str, value: &str) -> u32 {
@@ -51,10 +71,13 @@ pub fn label_digest(key: &str, value: &str) -> u32 {
     u32::from_le_bytes([a, b, c, d])
 }
 
-/// Only ASCII divides words and has letter case here, since replicas must agree whatever their version of Unicode is.
-pub(crate) fn word_digests(text: &str) -> impl Iterator<Item = u32> {
-    let words = text.split(|sign: char| sign.is_ascii() && !sign.is_ascii_alphanumeric());
-    words.filter(|word| !word.is_empty()).map(|word| label_digest("", &word.to_ascii_lowercase()))
+/// Only ASCII divides words, and has letter case in their digests, since replicas may differ in their version of Unicode.
+pub(crate) fn label_words(text: &str) -> impl Iterator<Item = &str> {
+    text.split(|sign: char| sign.is_ascii() && !sign.is_ascii_alphanumeric()).filter(|word| !word.is_empty())
+}
+
+pub(crate) fn word_digest(word: &str) -> u32 {
+    label_digest("", &word.to_ascii_lowercase())
 }
 
 /// The district of the device `name`, without the merges of districts since `time_us`.
@@ -248,6 +271,7 @@ impl TwinRef<'_> {
             is_retired: false,
             stale_after_s: BTreeMap::new(),
             label_history: self.twin.identity.earlier_labels().to_vec(),
+            binding: None,
         }
     }
 }
@@ -255,7 +279,11 @@ impl TwinRef<'_> {
 impl NameRecord {
     /// The lives that are stored under this name: those of retired devices, and that of a device in the middle of a move.
     fn lives(&self) -> impl Iterator<Item = DeviceLife> {
-        let moving = self.departure.as_ref().and_then(|departure| {
+        self.retired.iter().cloned().chain(self.moving_life())
+    }
+
+    fn moving_life(&self) -> Option<DeviceLife> {
+        self.departure.as_ref().and_then(|departure| {
             let copy = departure.copy.as_ref()?;
             let record = copy.record.as_ref()?;
             Some(DeviceLife {
@@ -267,9 +295,9 @@ impl NameRecord {
                 is_retired: false,
                 stale_after_s: BTreeMap::new(),
                 label_history: record.earlier_labels.clone(),
+                binding: record.binding.clone(),
             })
-        });
-        self.retired.iter().cloned().chain(moving)
+        })
     }
 
     /// The names to which devices have gone from this one.
@@ -411,6 +439,11 @@ impl ShardState {
             let mut lives: Vec<_> = self.retired_lives().filter(is_wanted).collect();
             lives.sort_unstable_by_key(|life| life.id);
             read.lives.extend(lives.into_iter().take(LIST_MAX).cloned());
+        }
+        if let Some(filter) = &request.addresses {
+            read.lives.extend(self.retired_lives().filter(|life| filter.selects_life(life)).cloned());
+            let moving = self.name_records(None).filter_map(NameRecord::moving_life);
+            read.lives.extend(moving.filter(|life| filter.selects_life(life)));
         }
         let ids: BTreeSet<DeviceId> = request.ids.iter().copied().filter_map(DeviceId::from_message).collect();
         if !ids.is_empty() {

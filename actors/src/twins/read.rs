@@ -1,5 +1,6 @@
 //! Answers read requests from an immutable view of a shard's state. This module does no I/O.
 
+mod addresses;
 mod filter;
 mod map;
 mod search;
@@ -22,7 +23,7 @@ use crate::twins::decide::SERVICE_GONE_US;
 use crate::twins::doubts::Doubts;
 use crate::twins::external_inputs;
 use crate::twins::state::{DesiredValue, ShardState, TwinRef};
-use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, scheduler};
+use crate::{AttributeNumber, Catalog, Class, DeviceNumber, StreamId, may_read_result, scheduler};
 
 /// Maximum number of twins on one page of a list.
 pub(crate) const LIST_MAX: usize = 1_000;
@@ -106,7 +107,12 @@ impl Reader<'_> {
     /// expires, even if it has not been deleted yet.
     fn may_see(&self, twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
         if twin.twin.identity.class != Class::Record {
-            return true;
+            if self.rights.is_unrestricted || self.catalog.formulas().is_empty() {
+                return true;
+            }
+            // A removed formula has no attribute any more, but its results may remain for a moment.
+            let attribute = self.catalog.kind(twin.kind()).and_then(|kind| kind.attribute(attribute));
+            return attribute.is_some_and(|it| may_read_result(self.rights, self.catalog, it, twin.name()));
         }
         let is_over = twin.twin.desired_values.of(attribute).iter().any(|desired| desired.is_over(self.now.0));
         self.rights.is_unrestricted && !is_over
@@ -144,6 +150,13 @@ impl Reader<'_> {
             id: DeviceId::to_message(twin.id()),
             registered_us: twin.named_us(),
             former_names: twin.former_names().to_vec(),
+            label_history: twin
+                .twin
+                .identity
+                .earlier_labels()
+                .iter()
+                .filter_map(message::EarlierLabels::only_references)
+                .collect(),
             stepped_us,
             running: stepped_us > self.now.0.saturating_sub(SERVICE_GONE_US).max(0),
             has_failed: service.is_some() && self.has_failed(twin),
@@ -151,6 +164,16 @@ impl Reader<'_> {
             has_new_settings: service.is_some() && crate::service::has_new_settings(twin, self.state, self.catalog),
             ..description.into()
         }
+    }
+
+    /// Like [`Self::twin_message`]. `with_past` adds what only the node itself may know.
+    fn listed_twin(&self, twin: TwinRef<'_>, with_past: bool) -> message::Twin {
+        let mut message = self.twin_message(twin);
+        if with_past && self.rights.is_unrestricted {
+            message.label_history = twin.twin.identity.earlier_labels().to_vec();
+            message.stale_after_s = twin.own_stale_after_s(self.catalog);
+        }
+        message
     }
 
     fn has_failed(&self, service: TwinRef<'_>) -> bool {
@@ -181,7 +204,9 @@ impl Reader<'_> {
         let kind = self.catalog.kind(twin.kind());
         let stale_after_us = |number: AttributeNumber| {
             let attribute = kind?.attribute(number)?;
-            expectation.map_or(attribute.stale_after_us(), |expectation| expectation.stale_after_us(attribute))
+            let own_us = expectation.map_or(attribute.stale_after_us(), |it| it.stale_after_us(attribute))?;
+            let formula = attribute.is_computed().then(|| self.catalog.formulas().named(&attribute.formula)).flatten();
+            Some(own_us + formula.map_or(0, |formula| i64::from(formula.document.delay_s) * SECOND_US))
         };
         let is_stale = |number, observed_us: i64| {
             stale_after_us(number).is_some_and(|age_us| self.now.0.saturating_sub(observed_us) > age_us)
@@ -217,7 +242,7 @@ impl Reader<'_> {
         let (mut twins, mut bytes) = (Vec::new(), 0);
         let named = request.names.iter().take(LIST_MAX).filter_map(|name| self.state.device_named(name));
         for twin in named.filter(|twin| self.may_read(*twin)) {
-            let twin = self.twin_message(twin);
+            let twin = self.listed_twin(twin, request.with_past);
             bytes += twin.encoded_len();
             if bytes > TWINS_BYTES_MAX {
                 let text =
@@ -302,7 +327,7 @@ impl Reader<'_> {
                 break;
             }
             if is_match {
-                let twin = self.twin_message(twin);
+                let twin = self.listed_twin(twin, request.with_past);
                 bytes += twin.encoded_len();
                 twins.push(twin);
             }

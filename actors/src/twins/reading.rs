@@ -160,7 +160,7 @@ impl ReadingMark {
         !self.is_late() || self.0 & (Self::IMPORTED | Self::SHARED) == Self::IMPORTED
     }
 
-    pub(crate) fn is_good(self) -> bool {
+    pub fn is_good(self) -> bool {
         u32::from(self.quality()) == Self::GOOD
     }
 

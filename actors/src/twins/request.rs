@@ -119,6 +119,7 @@ impl Request {
             Self::AcknowledgeCommands(_) => RequestKind::Change.of(Vital),
             Self::StepService(_) => RequestKind::Intake.of(High),
             Self::StepSchedules(_) => RequestKind::Change.of(High),
+            Self::StoreResults(_) => RequestKind::Intake.of(Normal),
             Self::ReadSchedules(read) => RequestKind::Read.of(High).stale(read.consistency),
             Self::CountScheduled(count) => RequestKind::Read.of(Low).stale(count.consistency),
             Self::ReadTwin(read) if read.name.starts_with(part::RECORD_PREFIX) => {

@@ -12,7 +12,7 @@ use crate::{Catalog, Class, DeviceNumber, Kind, TwinRef};
 pub const STATION_DISTANCE_MAX_M: f64 = 300.0;
 
 /// The attribute or label that names the device through which another is supplied or connected.
-pub const UPSTREAM_LABEL: &str = "upstream";
+pub const UPSTREAM_LABEL: &str = crate::metering::UPSTREAM;
 
 /// The labels that name another device on every kind of device, also if the kind has no such attribute.
 pub const REFERENCE_LABELS: [&str; 2] = [UPSTREAM_LABEL, pump::STATION.key.name];

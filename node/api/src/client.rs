@@ -13,6 +13,7 @@ mod call;
 mod calls;
 mod cluster;
 mod commands;
+mod formulas;
 mod gate;
 mod history;
 mod imports;

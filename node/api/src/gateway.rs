@@ -328,6 +328,11 @@ impl GatewayStream {
         lock(&self.redirects).current(alias)
     }
 
+    /// Whether the node has yet to confirm a moved device's alias on this connection.
+    pub(crate) fn is_alias_stale(&self, alias: u32) -> bool {
+        lock(&self.redirects).is_stale(alias)
+    }
+
     fn redirect(&self, readings: &mut [Reading]) -> Result<(), SendError> {
         let redirects = lock(&self.redirects);
         redirects.used.check(readings)?;

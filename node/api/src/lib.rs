@@ -82,6 +82,11 @@ pub use warning::{Warning, WarningText};
 /// Size of the largest request that nodes accept, bytes.
 pub const REQUEST_BYTES_MAX: usize = 4 << 20;
 
+/// Maximum number of addresses in one call of `FindDevices`.
+pub const ADDRESSES_MAX: usize = 10_000;
+/// Maximum length of each text in such an address.
+pub const ADDRESS_BYTES_MAX: usize = 1_024;
+
 /// Services in one request to check inputs or to list gains.
 pub const SERVICES_MAX: usize = 1_000;
 

@@ -21,6 +21,7 @@ pub mod doctor;
 pub mod duration;
 mod erase;
 mod feed;
+mod formula;
 mod health;
 mod history;
 mod import;
@@ -64,6 +65,7 @@ pub use calendar::parse_calendar;
 pub use call::with_client;
 use call::{ClientCommand, exit_code};
 pub use data::publish_examples;
+pub use formula::examples::put_example_formulas;
 pub use incident::apply_example_playbooks;
 pub use report::check_path as check_page_path;
 pub use restore::ConfirmRestoreArguments;
@@ -89,6 +91,8 @@ pub enum Command {
     Order(ClientCommand<order::OrderCommand>),
     /// Set values on devices by the calendar, the clock, the sun or a reading
     Schedule(ClientCommand<schedule::ScheduleCommand>),
+    /// Compute attributes and alarms from other attributes
+    Formula(ClientCommand<formula::FormulaCommand>),
     /// Follow readings, commands and changes as they are committed
     Feed(ClientCommand<feed::FeedCommand>),
     /// Read and check the files that `feed archive` writes
@@ -169,6 +173,7 @@ impl Command {
             Self::Command(command) => command.run(),
             Self::Order(command) => command.run(),
             Self::Schedule(command) => command.run(),
+            Self::Formula(command) => command.run(),
             Self::Feed(command) => command.run(),
             Self::History(command) => command.run(),
             Self::Compare(command) => command.run(),

@@ -39,7 +39,7 @@ impl Permissions {
         let message = format!(
             "you lack the permission `{}` for `{name}`: that needs the role {}, with a scope that contains it",
             permission.name(),
-            Role::names_with(permission)
+            Role::names_for_kind(permission, &device.kind)
         );
         let (code, reason) = (tonic::Code::PermissionDenied, Some(ErrorReason::Forbidden));
         Err(ApiError::Rejected { code, reason, message, violations: Vec::new() })

@@ -175,6 +175,7 @@ not be released.")]
 Examples:
   kvarter twin exchange quay/bin-7 --sensor 24E124136B324566
   kvarter twin exchange quay/meter-1 --old waterConsumption=1204.6 --new waterConsumption=0.2
+  kvarter twin exchange schools/library --sensor 70412 --at '2026-12-01 09:30'
   kvarter twin exchange quay/meter-1 --correct --old waterConsumption=1204.7
 
 `kvarter twin get` on a connector lists its unknown senders. A correction changes the total, and the use in history and exports.

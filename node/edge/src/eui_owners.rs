@@ -1,8 +1,9 @@
-//! Finds the devices that share an EUI, since only one of them gets its readings. Pure.
+//! Finds the devices that share an EUI, since only one of them gets its readings.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
-use kvarter_api::v1::Twin;
+use kvarter_api::v1::{AddressSource, SourceAddress, Twin};
+use kvarter_api::{ApiError, Client};
 use kvarter_conventions::{InDistrict as _, eui, sensor_id, short};
 use kvarter_kit::counted;
 
@@ -14,7 +15,7 @@ const SHARED_EUIS_MAX: usize = 10;
 pub struct EuiOwners(BTreeMap<String, Vec<String>>);
 
 impl EuiOwners {
-    /// Adds the EUIs by which the cluster finds the device: its address, and the id of its sensor.
+    /// Adds the EUIs that the device states: its address, and the id of its sensor.
     pub fn add_twin(&mut self, twin: &Twin) {
         let Some(device) = &twin.device else { return };
         let exchanged = twin.sensor.as_ref().map(|sensor| sensor.id.as_str());
@@ -26,7 +27,7 @@ impl EuiOwners {
         }
     }
 
-    pub fn add(&mut self, id: String, device: String) {
+    fn add(&mut self, id: String, device: String) {
         if !device.counts_for_town() {
             return;
         }
@@ -36,8 +37,18 @@ impl EuiOwners {
         }
     }
 
-    pub fn euis(&self) -> Vec<String> {
-        self.0.keys().cloned().collect()
+    /// Replaces the owners of each EUI by those that the cluster finds. The `planned` devices, by their short names, keep
+    /// what was added for them, since the cluster does not know their changes yet.
+    pub async fn look_up(&mut self, client: &Client, planned: &BTreeSet<String>) -> Result<(), ApiError> {
+        let source = AddressSource { has_sensor_ids: true, ..AddressSource::default() };
+        let addresses = Vec::from_iter(self.0.keys().map(|id| SourceAddress { id: id.clone(), ..Default::default() }));
+        for (owners, history) in self.0.values_mut().zip(client.find_devices(&source, &addresses).await?) {
+            owners.retain(|owner| planned.contains(owner));
+            let named =
+                |name: &String| if name.is_empty() { "a device outside of your role".to_owned() } else { short(name) };
+            owners.extend(history.holders.iter().map(named).filter(|holder| !planned.contains(holder)));
+        }
+        Ok(())
     }
 
     /// Names the devices that share an EUI, and the remedy.

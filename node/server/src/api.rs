@@ -21,6 +21,7 @@ mod cluster_status;
 mod commands;
 pub(crate) mod conversion;
 mod feed;
+mod formulas;
 mod gateway;
 pub(crate) mod history;
 pub(crate) mod imports;
@@ -43,7 +44,7 @@ mod response_stream;
 mod roll_call;
 mod rotas;
 pub(crate) mod route;
-mod schedules;
+pub(crate) mod schedules;
 mod sensors;
 mod service_results;
 mod services;
@@ -88,6 +89,7 @@ use self::orders::{Orders, Records, Runner};
 pub(crate) use self::report::Reporter;
 use crate::access::Access;
 use crate::audit::Audit;
+use crate::formulas::FormulaSource;
 use crate::history::History;
 use crate::metrics::LeaderChanges;
 use crate::telemetry::CallMeter;
@@ -137,12 +139,14 @@ pub(crate) struct Parts {
 
 /// Builds the router with all API methods behind the access boundary. `calls` measures and traces each call.
 ///
-/// Also starts the background tasks that carry out orders (bulk commands), revoke drivers' access links and close
-/// orphaned gateway streams.
+/// Also starts the background tasks that carry out orders (bulk commands), compute formulas, revoke drivers' access
+/// links and close orphaned gateway streams.
 pub(crate) async fn router(parts: Parts, calls: CallMeter, lifetime: &Lifetime) -> Result<Router, ReflectionError> {
     let routes = routes(&parts, lifetime).await?;
     let boundary = Boundary::new(&parts, lifetime.clone());
-    let Parts { city, access, .. } = parts;
+    let Parts { city, access, history, .. } = parts;
+    let formulas = city.after_barrier(FormulaSource { city: city.clone(), history }.supervise());
+    lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(formulas));
     let revoker = links::Revoker { city: city.clone(), access };
     lifetime.tasks.spawn(lifetime.drain.clone().run_until_cancelled_owned(city.after_barrier(revoker.run())));
     let orphans = city.after_barrier(city.clone().close_orphaned_streams());
@@ -267,6 +271,7 @@ async fn routes(parts: &Parts, lifetime: &Lifetime) -> Result<Routes, Reflection
         .add_service(limited!(order_service_server::OrderServiceServer, Orders(Records(parts.city.clone()))))
         .add_service(limited!(rota_service_server::RotaServiceServer, rotas::Rotas))
         .add_service(limited!(schedule_service_server::ScheduleServiceServer, schedules::Schedules))
+        .add_service(limited!(formula_service_server::FormulaServiceServer, formulas::TownFormulas))
         .add_service(limited!(town_service_server::TownServiceServer, town::WholeTown))
         .add_service(limited!(trial_service_server::TrialServiceServer, trials::Trials))
         .add_service(limited!(page_service_server::PageServiceServer, pages::Pages { links: parts.links.clone() }))

@@ -11,6 +11,7 @@ mod audit;
 pub mod backup;
 mod complaints;
 pub mod config;
+mod formulas;
 mod history;
 mod liveness;
 mod map;

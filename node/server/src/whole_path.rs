@@ -16,6 +16,7 @@ mod erasures;
 mod exports;
 mod failover;
 mod file_formats;
+mod lookup;
 mod moves;
 mod names;
 mod new_kinds;

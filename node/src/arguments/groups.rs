@@ -5,7 +5,10 @@ use clap::Command;
 /// Each heading with its commands. A test checks that every visible command is here once.
 pub const COMMAND_GROUPS: &[(&str, &[&str])] = &[
     ("Try it", &["dev", "replay", "page", "device"]),
-    ("Read and control devices", &["twin", "command", "order", "schedule", "feed", "history", "compare", "summaries"]),
+    (
+        "Read and control devices",
+        &["twin", "command", "order", "schedule", "feed", "history", "formula", "compare", "summaries"],
+    ),
     ("Add devices and data", &["kind", "connect", "publish", "import", "timetable"]),
     ("Run city services", &["service", "calendar", "trial", "report", "alarm", "rota", "incident", "tour", "link"]),
     ("Serve citizens", &["portal", "inbox", "vote", "data"]),

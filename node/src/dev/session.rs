@@ -163,6 +163,9 @@ impl Session {
         {
             self.console.print(&format_args!("some open data could not be published: {error:#}"))?;
         }
+        if let Some(Err(error)) = self.drive_until_stop(Box::pin(kvarter_cli::put_example_formulas(&client))).await? {
+            self.console.print(&format_args!("the example formulas could not be added: {error:#}"))?;
+        }
         self.rate.update(self.started.elapsed(), prepared.readings_acknowledged());
         self.start_portal(&client).await?;
         if prepared.has_past() && self.portal.is_some() {

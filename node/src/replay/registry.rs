@@ -17,7 +17,7 @@ use kvarter_cluster::Ports;
 use kvarter_control::Kind as _;
 use kvarter_control::kinds::{BusStop, Timetable};
 use kvarter_import::devices::ReplayLists;
-use kvarter_import::readings::{Devices, ReadingsOptions, RecordedFiles};
+use kvarter_import::readings::{Devices, ReadingsOptions, RecordedFiles, Recording};
 use kvarter_kit::{ConnectionArguments, time};
 use kvarter_records::catalog::Kinds;
 use kvarter_records::conversion::kind_to_public;
@@ -36,7 +36,7 @@ pub(super) struct Registry {
     /// With their translations.
     pub(super) kinds: Kinds,
     pub(super) zone: TimeZone,
-    pub(super) ids: Devices,
+    pub(super) recording: Recording,
     /// Also the stops and the records of a timetable.
     pub(super) devices: Vec<DeviceRegistration>,
     /// The devices without those stops, which are no sensors. Sentences take their titles from here.
@@ -94,10 +94,13 @@ impl Registry {
             bail!("the list has no device{}", if readings.district.is_some() { " in that --district" } else { "" });
         }
         devices.sort_by(|one, other| one.name.cmp(&other.name));
+        let zone = time::city_zone(&client).await?;
+        let now = time::now().to_zoned_datetime(zone.clone());
+        let mut known = Devices::new(&client, readings.district.as_ref(), None).await?;
         Ok(Self {
             kinds: Kinds::new(client.kinds().await?),
-            zone: time::city_zone(&client).await?,
-            ids: Devices::list(&client, readings.district.clone()).await?,
+            zone,
+            recording: known.read_with(&client, |known| Recording::read(files, known, &now)).await?,
             devices,
             listed,
             buses,

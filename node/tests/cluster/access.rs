@@ -58,7 +58,7 @@ pub(crate) async fn run_failing(cluster: &ProcessCluster, command: &str) -> Stri
 }
 
 /// Runs a command with `profile`, and returns all that it has printed.
-async fn run_as(profile: &Path, command: &str, must_succeed: bool) -> String {
+pub(crate) async fn run_as(profile: &Path, command: &str, must_succeed: bool) -> String {
     let output = kvarter().args(command.split(' ')).env("KVARTER_PROFILE", profile).output().await.unwrap();
     let printed = String::from_utf8([output.stdout, output.stderr].concat()).unwrap();
     assert_eq!(output.status.success(), must_succeed, "{command}: {printed}");

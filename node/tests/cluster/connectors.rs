@@ -2,7 +2,7 @@
 //!
 //! All connectors run side by side on one cluster, each against its [`Peer`]. Numbered messages flow while the cluster,
 //! its leader, the connectors and the peers fail in turn. A new connector adds a peer, and a line in [`peers`]. One that
-//! steers also passes `hand_back.rs`.
+//! steers also passes `hand_back.rs`, and each one passes `life.rs`.
 mod bindings;
 mod case;
 mod chargers;
@@ -58,23 +58,30 @@ const OCPP: [(&str, &str); 2] = [("ocpp-16", "ocpp1.6"), ("ocpp-201", "ocpp2.0.1
 /// By the names of their connectors.
 async fn peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
     let mut peers: Vec<(_, Box<dyn Peer>)> = vec![
-        ("mqtt-5-tls", Box::new(Mosquitto::chirpstack_with_tls(&dir.join("mqtt-5-tls")).await)),
-        ("mqtt-311", Box::new(Mosquitto::things_stack(&dir.join("mqtt-311")).await)),
-        ("energinet", Box::new(Provider::prices(&dir.join("energinet")).await)),
-        ("met-norway", Box::new(Provider::weather(&dir.join("met-norway")).await)),
-        (vehicles::NAME, Box::new(Vehicles::new(&dir.join(vehicles::NAME)).await)),
-        (folder::NAME, Box::new(Supplier::new(&dir.join(folder::NAME)))),
         (scada::NAME, Box::new(Scada::start(&dir.join(scada::NAME)).await)),
-        (vendor::NAME, Box::new(Vendor::new(&dir.join(vendor::NAME)).await)),
         (pumps::NAME, Box::new(Pumps::new(&dir.join(pumps::NAME)))),
         (fans::NAME, Box::new(Fans::new(&dir.join(fans::NAME)))),
     ];
     for (name, subprotocol) in OCPP {
         peers.push((name, Box::new(Stations::new(&dir.join(name), subprotocol))));
     }
-    peers.push(("http", Box::new(Poster::json(&dir.join("http")))));
-    peers.push(("ngsi-ld", Box::new(Poster::ngsi_ld(&dir.join("ngsi-ld")))));
+    peers.extend(reporting_peers(dir).await);
     peers
+}
+
+/// Those of [`peers`] whose devices are not plants.
+async fn reporting_peers(dir: &Path) -> Vec<(&'static str, Box<dyn Peer>)> {
+    vec![
+        ("mqtt-5-tls", Box::new(Mosquitto::chirpstack_with_tls(&dir.join("mqtt-5-tls")).await)),
+        ("mqtt-311", Box::new(Mosquitto::things_stack(&dir.join("mqtt-311")).await)),
+        ("energinet", Box::new(Provider::prices(&dir.join("energinet")).await)),
+        ("met-norway", Box::new(Provider::weather(&dir.join("met-norway")).await)),
+        (vehicles::NAME, Box::new(Vehicles::new(&dir.join(vehicles::NAME)).await)),
+        (folder::NAME, Box::new(Supplier::new(&dir.join(folder::NAME)))),
+        (vendor::NAME, Box::new(Vendor::new(&dir.join(vendor::NAME)).await)),
+        ("http", Box::new(Poster::json(&dir.join("http")))),
+        ("ngsi-ld", Box::new(Poster::ngsi_ld(&dir.join("ngsi-ld")))),
+    ]
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -21,6 +21,7 @@ mod edge;
 mod elsewhere;
 mod examples;
 mod feed;
+mod formulas;
 mod gap;
 mod history;
 mod identity;

@@ -17,7 +17,6 @@ use std::path::{Path, PathBuf};
 use std::process::Stdio;
 use std::time::Duration;
 
-use futures::future::join_all;
 use kvarter_api::v1::{Device, Position, SubscribeRequest, fact};
 use kvarter_api::{Client, DeviceName, Profile, TwinSelection};
 use kvarter_cluster::Ports;
@@ -264,12 +263,9 @@ async fn answers(release: &Path) -> BTreeSet<String> {
 async fn released_data_is_found_whole_and_json_keeps_its_fields() {
     let releases = std::fs::read_dir(releases()).unwrap();
     let releases: Vec<_> = releases.map(|release| release.unwrap().path()).collect();
-    let mut all_answers = Vec::new();
     // A town needs most of a processor. With more at once, their calls could miss their deadlines.
-    for pair in releases.chunks(2) {
-        all_answers.extend(join_all(pair.iter().map(|release| answers(release))).await);
-    }
-    for (release, today) in releases.iter().zip(all_answers) {
+    for release in &releases {
+        let today = answers(release).await;
         let file = release.join("answers.txt");
         if !file.exists() {
             std::fs::write(&file, today.iter().map(|line| format!("{line}\n")).collect::<String>()).unwrap();

@@ -166,10 +166,11 @@ impl Story {
         let file = tempfile::Builder::new().suffix(".csv").tempfile()?;
         std::fs::write(&file, content)?;
         let client = self.town.client();
-        let devices = Devices::list(&client, None).await?;
+        let mut devices = Devices::new(&client, None, None).await?;
         let options = <FileOptions as clap::Parser>::parse_from(["files", "--per-interval"]).options;
+        let now = self.town.now().to_zoned_datetime(TimeZone::UTC);
         let read =
-            DeliveredFile::read(file.path(), &options, &devices, &self.town.now().to_zoned_datetime(TimeZone::UTC))?;
+            devices.read_with(&client, |devices| DeliveredFile::read(file.path(), &options, devices, &now)).await?;
         let origin = DeliveryOrigin { connector: "north/files", id: &id, title: &id };
         Box::pin(read.store(&client, &devices, &origin)).await.map(drop)
     }

@@ -11,10 +11,12 @@
 
 mod checks;
 mod corrections;
+mod formulas;
 mod gateway;
 mod kinds;
 mod pair;
 mod publishing;
+mod scene;
 mod steps;
 mod target;
 mod town;

@@ -7,12 +7,15 @@
 //! ignored low: dimmingLevel ignored for 15m
 //! frozen medium: level uncertain
 //! silent medium: silent for 2h
+//! dry high: speed > 0 and flow < 1 for 5m
 //! ```
 
+use std::sync::Arc;
 use std::time::Duration;
 
 use crate::AttributeNumber;
-use crate::kind::{Attribute, Kind, ValueType};
+use crate::formula::Program;
+use crate::kind::{Attribute, Kind, ValueType, is_item_name};
 use kvarter_control::ValueRef;
 use kvarter_conventions::time::to_micros;
 
@@ -49,6 +52,8 @@ pub enum Trigger {
     Uncertain { attribute: AttributeNumber },
     /// The device reports nothing at all.
     Silent,
+    /// Any other condition about the device's values, in the language of formulas.
+    Holds { text: String, program: Program },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -64,13 +69,19 @@ pub enum Limit {
     Attribute(AttributeNumber),
 }
 
+const OPTIONS: [&str; 3] = ["for", "clear_after", "hysteresis"];
 const FORM: &str = "must be `NAME SEVERITY: ATTRIBUTE > LIMIT`, `… < LIMIT`, `… = VALUE`, `… ignored`, \
-                    `… uncertain`, or `silent`, possibly with `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, \
+                    `… uncertain`, `silent`, or a condition such as `speed > 0 and flow < 1`, possibly with `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, \
                     such as 90s, 15m or 2h";
 
 impl AlarmRule {
     /// Reads a rule for devices of `kind`.
     pub fn parse(text: &str, kind: &Kind) -> Result<Self, String> {
+        Self::parse_with(text, kind, &[])
+    }
+
+    /// Like [`Self::parse`], for a rule that also names devices of the kinds `others`, as [`crate::formula::condition_sensor`] does.
+    pub fn parse_with(text: &str, kind: &Kind, others: &[Arc<Kind>]) -> Result<Self, String> {
         let (head, condition) = text.split_once(':').ok_or(FORM)?;
         let [name, severity] = words(head)[..] else { return Err(FORM.to_owned()) };
         if !Kind::is_name(name) {
@@ -89,6 +100,8 @@ impl AlarmRule {
                 .map(|attribute| attribute.number)
                 .ok_or_else(|| format!("`{name}` is not a numeric attribute of the kind"))
         };
+        let is_plain = |word: &str| is_item_name(word) || word.parse::<f64>().is_ok();
+        let is_state = |name: &str| is_item_name(name) && !kind.attribute_named(name).is_some_and(is_number);
         let trigger = match condition[..] {
             ["silent"] => Trigger::Silent,
             [name, "ignored"] => {
@@ -99,7 +112,7 @@ impl AlarmRule {
                 let attribute = kind.attribute_named(name).filter(|attribute| attribute.plausibility().is_some());
                 Trigger::Uncertain { attribute: attribute.ok_or(format!("`{name}` has no `plausible` rule"))?.number }
             }
-            [name, "=", value] => {
+            [name, "=", value] if is_state(name) && others.is_empty() => {
                 let attribute = kind.attribute_named(name).ok_or(format!("the kind has no `{name}`"))?;
                 let has_value = match attribute.value_type {
                     ValueType::Boolean => ["true", "false"].contains(&value),
@@ -111,7 +124,7 @@ impl AlarmRule {
                 }
                 Trigger::Is { attribute: attribute.number, value: value.to_owned() }
             }
-            [name, side @ (">" | "<"), limit] => Trigger::Beyond {
+            [name, side @ (">" | "<"), limit] if is_item_name(name) && is_plain(limit) => Trigger::Beyond {
                 attribute: numbered(name)?,
                 side: if side == ">" { Side::Above } else { Side::Below },
                 limit: match limit.parse::<f64>() {
@@ -120,10 +133,15 @@ impl AlarmRule {
                 },
                 hysteresis: hysteresis.unwrap_or_default(),
             },
-            _ => return Err(FORM.to_owned()),
+            [] => return Err(FORM.to_owned()),
+            _ if condition.iter().any(|word| OPTIONS.contains(word)) => return Err(FORM.to_owned()),
+            _ => {
+                let text = condition.join(" ");
+                Trigger::Holds { program: kind.condition(&text, others)?, text }
+            }
         };
         if hysteresis.is_some() && !matches!(trigger, Trigger::Beyond { .. }) {
-            return Err("only a limit has a hysteresis".to_owned());
+            return Err("only a limit has a hysteresis, as in `level > 2`: for a computed value, write a formula and compare its result".to_owned());
         }
         let lasting = lasting.unwrap_or_default();
         Ok(Self { name: name.to_owned(), severity: severity.to_owned(), trigger, lasting, clear_after })
@@ -137,6 +155,12 @@ impl AlarmRule {
 impl Kind {
     /// Stands for the reported number in the sentence of a rule.
     pub const RULE_COUNT: &str = "{count}";
+
+    /// Whether one of its alarm rules needs the language of formulas, which release 0.3.0 cannot read.
+    pub fn has_rule_with_formula(&self) -> bool {
+        let mut rules = self.alarms.iter().filter_map(|text| AlarmRule::parse(text, self).ok());
+        rules.any(|rule| matches!(rule.trigger, Trigger::Holds { .. }))
+    }
 
     /// The English description of the alarms of an `=` rule: the text `rule_NAME`, unless that has placeholders.
     pub fn rule_sentence(&self, rule: &str) -> Option<&str> {
@@ -155,7 +179,7 @@ impl Kind {
     /// the kind has nothing else.
     pub fn is_sign_of_life(&self, attribute: &Attribute) -> bool {
         let is_measured = |attribute: &Attribute| !attribute.derived && !attribute.property;
-        is_measured(attribute) || !self.attributes.iter().any(is_measured)
+        is_measured(attribute) || !attribute.is_computed() && !self.attributes.iter().any(is_measured)
     }
 }
 

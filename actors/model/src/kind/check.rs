@@ -301,10 +301,11 @@ impl Attribute {
         let has_range = self.minimum.is_some() || self.maximum.is_some();
         let is_finite = [self.minimum, self.maximum].iter().flatten().all(|bound| bound.is_finite());
         let is_ordered = self.minimum.zip(self.maximum).is_none_or(|(minimum, maximum)| minimum <= maximum);
+        let is_code = self.unit.len() <= 3 && self.unit.bytes().all(|byte| byte.is_ascii_alphanumeric());
         let distinct: BTreeSet<_> = self.values.iter().collect();
         if !is_item_name(&self.name) {
             Some("name must match [A-Za-z][A-Za-z0-9_]{0,62}")
-        } else if self.unit.len() > 3 || !self.unit.bytes().all(|byte| byte.is_ascii_alphanumeric()) {
+        } else if !is_code && !self.is_computed() {
             Some(UNIT_FAULT)
         } else if self.description.len() > DESCRIPTION_BYTES_MAX {
             Some("description is above 1024 bytes")
@@ -362,7 +363,7 @@ fn difference(was: &Attribute, is: &Attribute) -> Option<&'static str> {
 }
 
 /// Names of attributes and commands come from standards, in upper or lower case.
-pub(super) fn is_item_name(name: &str) -> bool {
+pub(crate) fn is_item_name(name: &str) -> bool {
     (1..=NAME_BYTES_MAX).contains(&name.len())
         && name.starts_with(|first: char| first.is_ascii_alphabetic())
         && name.bytes().all(|byte| byte.is_ascii_alphanumeric() || byte == b'_')

@@ -60,6 +60,8 @@ impl Kind {
             "it tells of the network of the town's plants"
         } else if self.about != THINGS {
             "data about people go out only as counts"
+        } else if attribute.about_people && attribute.is_computed() {
+            "its inputs can tell of one household or person; an admin can release it with `kvarter formula release`"
         } else if attribute.about_people {
             "it can tell of one household or person; an admin can remove its mark `about_people` from the kind"
         } else if is_text && (self.class != Class::Device || attribute.derived) {

@@ -18,6 +18,8 @@ pub enum Summary {
     Counter,
     /// A total that may fall, such as a gain: its change.
     Balance,
+    /// The result of a formula for each hour, such as use: its sum.
+    Amount,
     /// Degrees on a circle.
     Direction,
     /// A sound level: the mean of its energy.
@@ -27,7 +29,8 @@ pub enum Summary {
 }
 
 impl Summary {
-    const ALL: [Self; 6] = [Self::Mean, Self::Counter, Self::Balance, Self::Direction, Self::Decibel, Self::State];
+    const ALL: [Self; 7] =
+        [Self::Mean, Self::Counter, Self::Balance, Self::Amount, Self::Direction, Self::Decibel, Self::State];
 
     /// As in kinds.
     pub fn name(self) -> &'static str {
@@ -35,6 +38,7 @@ impl Summary {
             Self::Mean => "mean",
             Self::Counter => "counter",
             Self::Balance => "balance",
+            Self::Amount => "amount",
             Self::Direction => "direction",
             Self::Decibel => "decibel",
             Self::State => "state",
@@ -68,7 +72,9 @@ impl Attribute {
     }
 
     pub(super) fn summary_fault(&self) -> Option<&'static str> {
-        if !self.summary.is_empty() && Summary::named(&self.summary).is_none() {
+        let declared =
+            Summary::named(&self.summary).filter(|summary| *summary != Summary::Amount || self.is_computed());
+        if !self.summary.is_empty() && declared.is_none() {
             Some("summary must be mean, counter, balance, direction, decibel or state")
         } else if !self.is_numeric() && self.summary() != Summary::State {
             Some("only numbers and integers can have a summary other than state")

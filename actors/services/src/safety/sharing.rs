@@ -1,7 +1,7 @@
 //! Riders take bicycles from a hill to a harbour, and a van does each move at once.
 
 use kvarter_control::kinds::sharing_station::{
-    CAPACITY, FORM_FACTOR, FormFactor, IS_RENTING, IS_RETURNING, NUM_VEHICLES_AVAILABLE,
+    CAPACITY, FORM_FACTOR, FormFactor, IS_RENTING, IS_RETURNING, NUM_DOCKS_AVAILABLE, NUM_VEHICLES_AVAILABLE, OFFLINE,
 };
 use kvarter_control::kinds::{Job, SharingStation, job};
 use kvarter_control::test_harness::{Harness, SensorFault, at};
@@ -59,6 +59,8 @@ impl Plant for Stations {
             self.hill = (self.hill - 1).max(0);
         }
         harness.report("hill", NUM_VEHICLES_AVAILABLE, self.hill);
+        harness.report("hill", NUM_DOCKS_AVAILABLE, (PLACES - self.hill).max(0));
+        harness.report("hill", OFFLINE, false);
         harness.report("hill", IS_RENTING, true);
         harness.report("hill", IS_RETURNING, true);
         harness.report("harbour", NUM_VEHICLES_AVAILABLE, 8 * PLACES - self.hill);

@@ -3,22 +3,23 @@
 use kvarter_model::interval::{Expectation, SilenceRules};
 
 use super::plants;
+use crate::formula::value_code;
 use crate::kind::{AlarmRule, Attribute, Kind, Limit, Side, Trigger, is_named};
 use crate::message::Condition;
+use crate::metering::BUILDING;
 use crate::twins::state::TwinRef;
 use crate::{AttributeNumber, Catalog, Priority, ReportedValue, TwinValue};
 use kvarter_control::kinds::alarm::text;
 use kvarter_control::kinds::{connector, ideas, open_data, reports};
-use kvarter_control::{AttributeKey, REASON, StoredReason, ValueRef};
+use kvarter_control::{AttributeKey, REASON, StoredReason, Value, ValueRef};
 
-/// The [`crate::ReportedValue::quality`] of a value that is out of range.
+/// The [`crate::ReportedValue::quality`] of a good value, and of one that is out of range.
+const GOOD: u8 = 1;
 const OUT_OF_RANGE: u8 = 3;
 /// How long a value must stay implausible before it raises an alarm, so that a single bad reading does not.
 const IMPLAUSIBLE_S: u32 = 60;
 /// The text attribute that is quoted in the alarms of equality (`=`) rules, if the kind has it.
 const ERROR_CODE: &str = "errorCode";
-/// The reference that names the building of a meter.
-const BUILDING: &str = "building";
 
 /// Attributes that an equality (`=`) rule watches, each with the text attribute that describes the rule's alarm.
 const EXPLANATIONS: [(AttributeKey, AttributeKey); 1] =
@@ -208,6 +209,19 @@ pub(super) fn evaluate(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>) -> Verd
             Some(_) | None => Verdict::NotMet,
         },
         Trigger::Silent => Verdict::Unknown,
+        Trigger::Holds { text, program } => {
+            let trusted = |index: usize| {
+                let attribute = &program.terms[index].input()?.attribute;
+                let is_doubtful = twin.reported_attribute(attribute.number).is_some_and(|it| it.quality != GOOD);
+                let default = kind.safe_state.get(&attribute.name).filter(|_| attribute.property).map(Value::as_ref);
+                value_code(value(attribute.number).or(default).filter(|_| !is_doubtful)?)
+            };
+            match program.value(&trusted) {
+                Some(0.0) => Verdict::NotMet,
+                Some(_) => Verdict::Met(Box::new(condition(kind.rule_sentence(&rule.name).unwrap_or(text)))),
+                None => Verdict::Unknown,
+            }
+        }
     }
 }
 
@@ -263,10 +277,10 @@ fn is_uncertain(twin: TwinRef<'_>, attribute: AttributeNumber) -> bool {
     twin.reported_attribute(attribute).is_some_and(ReportedValue::is_uncertain)
 }
 
-/// Whether a service has computed the value from inputs that it does not trust.
+/// Whether a service or a formula has computed the value from inputs that it does not trust.
 fn is_doubted_result(kind: &Kind, twin: TwinRef<'_>, number: AttributeNumber) -> bool {
     twin.reported_attribute(number).is_some_and(ReportedValue::is_withdrawn)
-        && kind.attribute(number).is_some_and(|attribute| crate::twins::doubts::is_result(kind, attribute))
+        && kind.attribute(number).is_some_and(|it| it.is_computed() || crate::twins::doubts::is_result(kind, it))
 }
 
 /// Resolves an alarm rule's threshold to a number. If the threshold is an attribute, this uses its desired value or

@@ -11,7 +11,7 @@ use kvarter_control::{AttributeKey, Class, Kind as _, Value, ValueRef};
 use kvarter_model::parse_playbook;
 
 use super::{RecordContext, RecordWrite, require};
-use crate::{Attribute, Catalog, Kind, Priority, ShardState};
+use crate::{Attribute, Catalog, Kind, Priority};
 
 const STEPS_MAX: usize = 30;
 const MESSAGE_BYTES_MAX: usize = 800;
@@ -36,7 +36,7 @@ pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(
     Ok(())
 }
 
-pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, _: &ShardState) -> Result<(), String> {
+pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights) -> Result<(), String> {
     // The steps of a playbook do not keep to the limits of the role `vendor`.
     let rights = rights.without_vendor();
     if !rights.allows_everywhere(Permission::EditRecords) {

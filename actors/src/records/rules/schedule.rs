@@ -5,11 +5,11 @@ use kvarter_access::{Permission, Rights, Scope};
 use kvarter_control::kinds::schedule::{DOCUMENT, STATUS, Status};
 use kvarter_control::{Value, resolve};
 use kvarter_conventions::district_of_short;
-use kvarter_schedule::condition::Condition;
+use kvarter_schedule::condition::ConditionText;
 use kvarter_schedule::{Document, Schedule};
 
 use super::{RecordContext, RecordWrite};
-use crate::{CITY, ShardState};
+use crate::{CITY, Catalog, ShardState, TwinRef, may_read_result};
 
 pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(), String> {
     write.check_is_lasting("a schedule")?;
@@ -27,7 +27,12 @@ pub(super) fn check(write: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<(
 
 /// Checks the caller's rights for both the stored and the new definition (document) of a schedule. A document that
 /// cannot be parsed is skipped, since it steers nothing and [`check`] refuses it.
-pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &ShardState) -> Result<(), String> {
+pub(super) fn check_rights(
+    write: &RecordWrite<'_>,
+    rights: &Rights,
+    state: &ShardState,
+    catalog: &Catalog,
+) -> Result<(), String> {
     // A schedule does not keep to the limits of the role `vendor`.
     let rights = &rights.without_vendor();
     let stored = write.stored(DOCUMENT.key.name).and_then(Value::text).and_then(|text| Document::parse(text).ok());
@@ -38,9 +43,21 @@ pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights, state: &Sha
     // Stopping a schedule needs no rights for its sensors, since it reveals nothing about them.
     let is_started = write.text(STATUS.key.name) == Status::Active.name();
     let used = if is_started { written.or(stored) } else { written };
-    let conditions = used.iter().flat_map(|document| &document.when);
-    let mut sensors = conditions.filter_map(|condition| Condition::split(condition).ok());
-    sensors.try_for_each(|(sensor, _)| check_may_read(rights, &resolve(&sensor, write.name), state))
+    for text in used.iter().flat_map(|document| &document.when).filter_map(|it| ConditionText::parse(it).ok()) {
+        let sensors: Vec<_> = text.sensors().iter().map(|sensor| resolve(sensor, write.name)).collect();
+        sensors.iter().try_for_each(|sensor| check_may_read(rights, sensor, state))?;
+        for (sensor, word) in text.attribute_words() {
+            // The kind of a sensor in another shard is unknown.
+            let kind = state.device_named(&sensors[sensor]).map(TwinRef::kind);
+            let formulas = catalog.formulas().valid().filter(|it| kind.is_none_or(|kind| kind == it.document.kind));
+            let mut results =
+                formulas.flat_map(|formula| formula.attributes()).filter(|attribute| attribute.name == word);
+            if !results.all(|result| may_read_result(rights, catalog, result, &sensors[sensor])) {
+                return Err(format!("you may not read all inputs of the formula `{word}`"));
+            }
+        }
+    }
+    Ok(())
 }
 
 /// Checks that `rights` allow steering the devices that a schedule of `district` selects. Devices may be registered or

@@ -3,6 +3,7 @@
 //! The node that receives a call states whether it comes from a portal. These kinds have no commands and no gateways,
 //! so they can only be changed by a registration, a patch, a derived value or a retirement.
 
+use kvarter_access::{Permission, Rights, Target};
 use kvarter_control::kinds::{Ideas, ballot_box, idea, idea_round};
 use kvarter_control::{AttributeKey, Kind as _, ValueRef};
 use kvarter_conventions::citizens::CANCELLED_ROUND_KEPT_S;
@@ -10,7 +11,7 @@ use kvarter_conventions::time::SECOND_US;
 use kvarter_conventions::time::as_f64::HOUR_S;
 
 use super::write::stored;
-use super::{RecordContext, RecordWrite};
+use super::{RecordContext, RecordWrite, require};
 use crate::message::{self, Failure};
 use crate::twins::authorization::forbidden;
 use crate::twins::state::desired_values::{Bound, DesiredValue, Place};
@@ -47,6 +48,13 @@ const SERVICE: &str = "city/ideas";
 /// Maximum difference between the cancellation time that a portal writes for a voting round and the time that the
 /// cluster's clocks have confirmed.
 const CANCELLATION_TOLERANCE_S: f64 = HOUR_S;
+
+/// Opening and closing a round cannot be undone, so they need the same permission as its voting codes.
+pub(super) fn check_rights(write: &RecordWrite<'_>, rights: &Rights) -> Result<(), String> {
+    let round = Target { name: write.name, kind: &write.kind.name, labels: write.labels() };
+    let is_allowed = !write.names(STATUS.name) || rights.allows(Permission::ReadPersonal, round);
+    require(is_allowed, "to open, close or cancel a round, you need the role operator or admin for the district `city`")
+}
 
 pub(super) fn check_round(change: &RecordWrite<'_>, ctx: RecordContext<'_>) -> Result<Vec<Place>, Failure> {
     check_is_plain(change)?;

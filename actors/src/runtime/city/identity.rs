@@ -129,6 +129,17 @@ impl City {
         Ok((lives, next))
     }
 
+    /// Returns the retired and the moving devices of `shard` that pass `filter`.
+    pub async fn absent_lives(
+        &self,
+        shard: ShardId,
+        filter: message::AddressFilter,
+        context: &CallContext,
+    ) -> Result<Vec<DeviceLife>, Failure> {
+        let request = message::ReadLives { addresses: Some(Box::new(filter)), ..Default::default() };
+        Ok(self.read_lives(shard, request, context).await?.lives)
+    }
+
     /// Groups names by the shard of their district, and leaves out those whose district does not exist.
     pub fn names_by_shard(&self, names: impl IntoIterator<Item = String>) -> BTreeMap<ShardId, Vec<String>> {
         let mut by_shard = BTreeMap::<ShardId, Vec<String>>::new();

@@ -165,7 +165,7 @@ impl City {
     pub fn check_kind_change<'a>(&'a self, kind: &'a Kind, rights: &'a Rights) -> BoxFuture<'a, Result<(), Failure>> {
         Box::pin(async move {
             let catalog = Arc::clone(&self.inner.catalog.borrow());
-            let Some(old) = catalog.kind(&kind.name) else { return Ok(()) };
+            let Some(old) = catalog.stored_kind(&kind.name) else { return Ok(()) };
             let new = kind.inheriting(old);
             // A kind that breaks a rule is refused when it is put.
             let Err(denial) = check_kind_change(rights, old, &new.clone().check().unwrap_or(new)) else {
@@ -203,7 +203,7 @@ impl Inner {
         }
         let invalid = |error: KindError| Failure::invalid("kind", error.to_string());
         let known = Arc::clone(&self.catalog.borrow());
-        match known.kind(&kind.name) {
+        match known.stored_kind(&kind.name) {
             Some(stored) if Catalog::built_in().kind(&kind.name).is_some() => kind = kind.inheriting(stored),
             Some(stored) => kind.keep_input_texts(stored),
             None => {}
@@ -213,7 +213,11 @@ impl Inner {
         if kind.inputs.iter().any(|input| input.setting) {
             self.require_version(SAFE_DEFAULTS_VERSION)?;
         }
+        if kind.has_rule_with_formula() {
+            self.require_version(crate::version::FORMULAS_VERSION)?;
+        }
         kind.check_inputs(&known).map_err(invalid)?;
+        known.check_formulas_with(&kind).map_err(|problem| Failure::invalid("kind", problem))?;
         let mut difference = None;
         let extended = change(&self.cluster, &kind.name, |old| {
             kind.check_units(old.as_ref()).map_err(invalid)?;
@@ -225,7 +229,7 @@ impl Inner {
             (outcome, _) => drop(outcome?),
         }
         let mut catalog = self.catalog.clone();
-        let is_here = |catalog: &Arc<Catalog>| catalog.kind(&kind.name).is_some_and(|known| **known == kind);
+        let is_here = |catalog: &Arc<Catalog>| catalog.stored_kind(&kind.name).is_some_and(|known| **known == kind);
         // A timeout is no error: the kind is stored, even if this node does not see it in time.
         drop(timeout(SEEN_MAX, catalog.wait_for(is_here)).await);
         Ok(kind)
@@ -284,6 +288,11 @@ impl Inner {
     /// retired although it may have devices. The next attempt to remove the kind continues from there.
     pub(super) async fn delete_kind(&self, name: &str, context: CallContext) -> Result<(), Failure> {
         let began = Instant::now();
+        let known = Arc::clone(&self.catalog.borrow());
+        if let Some(kind) = known.stored_kind(name) {
+            let retired = Kind { is_retired: true, ..Kind::clone(kind) };
+            known.check_formulas_with(&retired).map_err(|problem| Failure::new(FailureReason::InUse, problem))?;
+        }
         let not_found = || Failure::kind_not_found(name);
         let mut found = None;
         // Mark the kind as retired even if it already appears so, since this node's view may be stale.

@@ -195,6 +195,7 @@ fn a_service_has_new_settings_until_it_has_decided_with_them() {
 fn a_block_with_an_operators_setting_counts_and_one_in_another_mode_does_not() {
     let mut town = Town::new();
     town.set("a/lamp", "daytimeLevel", ValueRef::Number(0.0));
+    town.set("a/lamp", "minimumLevel", ValueRef::Number(20.0));
     town.run_until(BEGIN_H + 1);
     town.set(SERVICE, "mode", ValueRef::Text("off"));
     town.run_until(BEGIN_H + 3);

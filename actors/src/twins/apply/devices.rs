@@ -1,10 +1,11 @@
 //! Applies the facts about devices and their desired values to a shard's state.
 
+use std::collections::BTreeMap;
+
 use kvarter_cluster::LogIndex;
 use kvarter_conventions::{DeviceId, InDistrict as _, district_of_short};
 
 use crate::kind::Class;
-use crate::label_digests;
 use crate::twins::identity::new_id;
 use crate::twins::state::commands::{self, Moment};
 use crate::twins::state::desired_values::{DesiredValue, DesiredValues, Place};
@@ -44,7 +45,7 @@ impl ShardState {
     }
 
     fn apply_device_described(&mut self, moment: Moment, fact: &message::DeviceRegistered) {
-        let Moment { index, time_us, .. } = moment;
+        let index = moment.index;
         let number = DeviceNumber(fact.device);
         if self.device(number).is_none() {
             return;
@@ -53,8 +54,8 @@ impl ShardState {
         let twins = self.twins.page_mut(number_of_page, index);
         if let Some(since_us) = fact.keeps_labels_since_us {
             twins.change_ends(slot, |twin| {
-                let digests = label_digests(twin.identity.labels());
-                twin.identity.keep_labels(message::EarlierLabels { index: index.0, time_us, digests }, since_us);
+                twin.identity
+                    .keep_labels(earlier_labels(&twin.identity, moment, fact.replaced_references.clone()), since_us);
             });
         }
         twins.describe(slot, fact.description());
@@ -134,12 +135,16 @@ impl ShardState {
             return;
         }
         let name = twin.name().to_owned();
-        let life = message::DeviceLife {
+        let mut life = message::DeviceLife {
             names: twin.names_until(moment.time_us),
             is_retired: true,
             stale_after_s: fact.stale_after_s.clone(),
+            binding: fact.binding.clone(),
             ..twin.life()
         };
+        if !fact.references.is_empty() {
+            life.label_history.push(earlier_labels(&twin.twin.identity, moment, fact.references.clone()));
+        }
         self.change_name_record(&name, moment.index, |record| record.retired.push(life));
     }
 
@@ -164,7 +169,8 @@ impl ShardState {
         self.change_name_record(&fact.name, moment.index, |record| {
             if let Some(life) = record.retired.iter_mut().find(|life| life.id == fact.id) {
                 life.labels.remove(&fact.key);
-                life.label_history.clear();
+                life.label_history =
+                    life.label_history.iter().filter_map(message::EarlierLabels::only_references).collect();
             } else if let Some(departure) = &mut record.departure {
                 departure.labels.remove(&fact.key);
             }
@@ -217,6 +223,15 @@ impl ShardState {
             steered.chain(fact.confirmed.iter().copied()).for_each(|attribute| releases.remove(attribute));
             fact.released.iter().for_each(|release| releases.put(release));
         });
+        if !fact.replaced_references.is_empty() {
+            twins.change_ends(slot, |twin| {
+                let earlier = earlier_labels(&twin.identity, moment, fact.replaced_references.clone());
+                twin.identity.keep_labels(earlier, i64::MIN);
+            });
+        }
+        if fact.corrects_past {
+            twins.change_ends(slot, |twin| twin.identity.forget_membership());
+        }
         twins.share_properties(slot);
         if fact.steers() {
             self.desired_traces.on_change(number, &fact.traceparent, self.time());
@@ -227,5 +242,13 @@ impl ShardState {
     pub(super) fn raise_version(&mut self, number: DeviceNumber, index: LogIndex) {
         let (number_of_page, slot) = page::place(number.0, recent::PER_PAGE);
         self.recent.page_mut(number_of_page, index).raise_version(slot);
+    }
+}
+
+/// The labels that a twin has had until `moment`, with the `references` that end then.
+fn earlier_labels(identity: &Identity, moment: Moment, references: BTreeMap<String, String>) -> message::EarlierLabels {
+    message::EarlierLabels {
+        references,
+        ..message::EarlierLabels::of(identity.labels(), moment.index.0, moment.time_us)
     }
 }

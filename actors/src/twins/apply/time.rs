@@ -36,7 +36,8 @@ use std::sync::Arc;
 use kvarter_cluster::{LogIndex, PageContent, PageTable};
 
 use crate::message::{
-    Availability, CommandRecord, ExpiredHold, FormerName, NameRecord, Release, Sensor, TimeTurnedBack, TwinCopy,
+    Availability, CommandRecord, ConnectorBinding, EarlierAddress, ExpiredHold, FormerName, NameRecord, Release,
+    Sensor, TimeTurnedBack, TwinCopy,
 };
 use crate::twins::reading::Reading;
 use crate::twins::state::commands::Moment;
@@ -158,6 +159,10 @@ impl Correction {
             self.correct_sensor(sensor);
             corrected.identity.describe(description.clone());
         }
+        if let Some(binding) = &mut description.binding {
+            self.correct_binding(binding);
+            corrected.identity.describe(description.clone());
+        }
         if let Some(availability) = &mut description.availability {
             self.correct_availability(availability);
             corrected.identity.describe(description);
@@ -230,6 +235,7 @@ impl Correction {
             if let Some(sensor) = &mut life.sensor {
                 self.correct_sensor(sensor);
             }
+            life.binding.iter_mut().for_each(|binding| self.correct_binding(binding));
         }
         let pending = record.departure.as_mut().and_then(|departure| departure.copy.as_mut());
         for copy in pending.into_iter().chain(&mut record.settled_copy) {
@@ -237,11 +243,28 @@ impl Correction {
         }
         if let Some(departure) = &mut record.departure {
             departure.time_us = self.past(departure.time_us);
+            departure.binding.iter_mut().for_each(|binding| self.correct_binding(binding));
+        }
+    }
+
+    fn correct_binding(self, binding: &mut ConnectorBinding) {
+        binding.address_us = self.past(binding.address_us);
+        self.correct_addresses(&mut binding.earlier_addresses);
+        let others = binding.next.as_deref_mut().into_iter().chain(&mut binding.previous);
+        others.for_each(|other| self.correct_binding(other));
+    }
+
+    fn correct_addresses(self, addresses: &mut [EarlierAddress]) {
+        for earlier in addresses {
+            earlier.since_us = self.past(earlier.since_us);
+            earlier.until_us = self.past(earlier.until_us);
         }
     }
 
     fn correct_sensor(self, sensor: &mut Sensor) {
         sensor.exchanged_us = self.past(sensor.exchanged_us);
+        sensor.backdated_us = self.past(sensor.backdated_us);
+        self.correct_addresses(&mut sensor.earlier_ids);
         for earlier in sensor.counters.values_mut().flat_map(|counter| &mut counter.earlier_offsets) {
             earlier.until_us = self.past(earlier.until_us);
         }

@@ -124,11 +124,12 @@ impl<'a> Decider<'a> {
             kind: departure.kind.clone(),
             ..record.description().into()
         }));
-        // A derived value is only copied together with the item that it follows from. Nothing would update the others.
+        // A value that a service has derived is only copied together with the item that it follows from. Nothing would
+        // update the others.
         let moving = MOVING_ITEMS.iter().filter(|moving| copy.items.contains_key(moving.service));
         let derived: Vec<&str> = moving.flat_map(|moving| moving.derived).map(|key| key.name).collect();
         let is_copied = |number: AttributeNumber| {
-            kind.attribute(number).is_none_or(|attribute| !attribute.derived || derived.contains(&&*attribute.name))
+            kind.attribute(number).is_none_or(|it| !it.derived || it.is_computed() || derived.contains(&&*it.name))
         };
         self.push(Fact::DeviceArrived(message::DeviceArrived {
             device: device.0,
@@ -159,7 +160,7 @@ impl<'a> Decider<'a> {
         if let Ok(changes) = self.new_properties(departure, kind)
             && !changes.is_empty()
         {
-            self.change_desired(device, &changes.set, &changes.ended);
+            self.write_desired_after_move(device, Some(&departure.from), &changes.set, &changes.ended);
         }
     }
 

@@ -42,6 +42,10 @@ const POINTS_MAX: usize = 256;
 enum ChangedBy {
     ItsConnector,
     Others,
+    /// Like `Others`, but the earlier address was mistyped, and never the device's.
+    Correction,
+    /// Like `Others`, for the news that the present address began at this time.
+    Backdating(i64),
 }
 
 impl Decider<'_> {
@@ -273,11 +277,14 @@ impl Decider<'_> {
         if let Some(binding) = binding.as_mut().filter(|binding| binding.plant.is_none()) {
             binding.plant = twin.plant_record().cloned().map(Box::new);
         }
+        if let Some(binding) = &mut binding {
+            self.date_address(binding, twin, changed_by);
+        }
         if twin.binding() == binding.as_ref() {
             return;
         }
         let keeps_owner = twin.binding().map(ConnectorBinding::owner) == binding.as_ref().map(ConnectorBinding::owner);
-        let raises_revision = changed_by == ChangedBy::Others;
+        let raises_revision = changed_by != ChangedBy::ItsConnector;
         let binding = binding.map(Box::new);
         self.push(Fact::BindingChanged(message::BindingChanged { device: device.0, binding, raises_revision }));
         if keeps_owner {

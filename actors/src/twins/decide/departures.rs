@@ -45,6 +45,7 @@ impl Decider<'_> {
         let twin = self.required_device(&asked.from)?;
         authorization.check_move(twin.access_target(), &asked.to)?;
         authorization.check_removal(twin, "moving or renaming")?;
+        authorization.check_moved_member(twin, Some(&asked.to))?;
         check_stays_in_town(asked)?;
         check_has_room_for_name(twin)?;
         if is_rename(asked) {

@@ -91,6 +91,9 @@ impl Decider<'_> {
         if !set.is_empty() || !ended.is_empty() {
             position = Some(self.change_desired(number, &set, &ended));
         }
+        if request.corrects_past {
+            position = self.correct_past(number).or(position);
+        }
         if priority == Priority::Emergency {
             outranked_by.retain(|above| !self.limit_has_wanted_value(number, above));
         }
@@ -223,11 +226,23 @@ impl Decider<'_> {
         set: &[DesiredValue],
         ended: &[Place],
     ) -> message::LogPosition {
+        self.write_desired_after_move(device, None, set, ended)
+    }
+
+    /// The same for a device whose references are still written relative to its `former_name`.
+    pub(super) fn write_desired_after_move(
+        &mut self,
+        device: DeviceNumber,
+        former_name: Option<&str>,
+        set: &[DesiredValue],
+        ended: &[Place],
+    ) -> message::LogPosition {
         let was_automatic = self.is_automatic(device);
         let (limits, over) = self.limits_of(device, set, ended);
         let set: Vec<&DesiredValue> = set.iter().chain(&limits).collect();
         let ended: Vec<&Place> = ended.iter().chain(&over).collect();
         let released = self.releases_of(device, &set, &ended);
+        let replaced_references = self.replaced_references(device, former_name, &set, &ended);
         let (clear, ended): (Vec<&Place>, Vec<&Place>) = ended.into_iter().partition(|place| place.is_default());
         let changed = message::DesiredChanged {
             device: device.0,
@@ -238,6 +253,8 @@ impl Decider<'_> {
             released,
             confirmed: Vec::new(),
             traceparent: self.trace_delivery(device),
+            replaced_references,
+            corrects_past: false,
         };
         if changed.steers() {
             self.effects.push(Effect::Activate(device));

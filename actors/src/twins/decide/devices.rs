@@ -332,6 +332,8 @@ impl Decider<'_> {
             releases,
             safe_values,
             stale_after_s,
+            binding: if has_moved { None } else { self.last_binding(number) },
+            references: if has_moved { Default::default() } else { self.last_references(number) },
         };
         let position = self.push(fact::Fact::DeviceRetired(retired));
         self.touched.remove(&number);
@@ -353,6 +355,7 @@ impl Decider<'_> {
         let is_relabelled = device.is_some_and(|twin| *twin.labels() != described.labels);
         if is_relabelled && self.catalog.knows(crate::version::STATED_USE_VERSION) {
             described.keeps_labels_since_us.get_or_insert(0);
+            described.replaced_references = self.replaced_label_references(described);
         }
     }
 

@@ -30,7 +30,9 @@ impl Decider<'_> {
         for about in &step.doubted {
             let Some(twin) = self.scratch.device_named(&about.name) else { continue };
             let is_own = about.name == step.name;
-            let values = values_of(self.kind_of(twin)?, &about.figures, "doubted", |it| it.derived || is_own)?;
+            let values = values_of(self.kind_of(twin)?, &about.figures, "doubted", |it| {
+                it.derived && !it.is_computed() || is_own
+            })?;
             doubted.extend(values.into_iter().map(|(attribute, value)| (twin.number(), attribute, value)));
         }
         Ok(doubted)

@@ -183,7 +183,9 @@ impl Decider<'_> {
         if has_title {
             description.title = None;
         }
-        if description == twin.description() && twin.twin.identity.earlier_labels().is_empty() {
+        if description == twin.description()
+            && twin.twin.identity.earlier_labels().iter().all(|it| it.only_references().as_ref() == Some(it))
+        {
             return;
         }
         let described = message::DeviceRegistered {

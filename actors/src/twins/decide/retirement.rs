@@ -59,7 +59,7 @@ impl Decider<'_> {
     }
 
     /// Passes the unconfirmed releases of a retired device to the newly registered `device` of the same name and kind.
-    /// Gateways take the two for the same device, and connectors register a retired one again at its next message.
+    /// Gateways take the two for the same device.
     pub(super) fn inherit_releases(&mut self, device: DeviceNumber, name: &str, kind: &Kind) {
         let Some(retired) = self.scratch.handed_back_named(name) else { return };
         if retired.kind() != kind.name || retired.releases().is_empty() {

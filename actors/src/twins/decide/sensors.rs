@@ -2,8 +2,10 @@
 //!
 //! The shard adds an offset to a new meter's readings, so the log has one continuous counter and no reader needs to
 //! know of the exchange. `counts` computes that offset, and `totals` applies it. Connectors find the twin by the
-//! sensor's id. If that id stays, `swap` tells the new meter's readings from the old one's.
+//! sensor's id. If that id stays, `swap` tells the new meter's readings from the old one's. `backdating` gives an
+//! exchange an earlier time.
 
+mod backdating;
 mod counts;
 mod swap;
 mod totals;
@@ -15,10 +17,11 @@ use kvarter_access::Rights;
 use kvarter_control::ValueRef;
 use kvarter_conventions::{DEV_EUI_LABEL, NAME_PART_BYTES_MAX, one_of_kind, sensor_key};
 
-use crate::message::{self, ExchangeSensor, Failure, FailureReason, Sensor, fact, shard_reply::Reply};
+use crate::message::{self, EarlierAddress, ExchangeSensor, Failure, FailureReason, Sensor, fact, shard_reply::Reply};
 use crate::twins::decide::Decider;
 use crate::twins::decide::history_changes::ChangedSpans;
 use crate::twins::reading::Reading;
+use crate::version::ADDRESS_TIMES_VERSION;
 use crate::{Attribute, Class, Description, Kind, Summary, TwinRef};
 
 /// Maximum number of ids of replaced sensors that a twin remembers; beyond that, the oldest is dropped. The limit
@@ -70,9 +73,11 @@ impl Decider<'_> {
         check_request(request, kind)?;
         super::bindings::check_new_sensor(twin, &request.sensor_id)?;
         let request = &self.without_unused_counts(twin, kind, request);
-        let Exchanged { sensor, totals } =
+        let Exchanged { mut sensor, totals } =
             if request.correct { self.corrected(twin, kind, request)? } else { self.exchanged(twin, kind, request)? };
+        let id_time_us = self.backdate(&mut sensor, twin, kind, request)?;
         let device = twin.number();
+        let was_mistyped = twin.sensor().is_some_and(|old| !old.id.is_empty() && !sensor.former_ids.contains(&old.id));
         if !request.dry_run && sensor != twin.sensor().cloned().unwrap_or_default() {
             let known = twin.sensor().map_or(&[][..], |sensor| &sensor.corrections);
             let wrong: Vec<_> = sensor.corrections.iter().filter(|wrong| !known.contains(wrong)).cloned().collect();
@@ -84,8 +89,11 @@ impl Decider<'_> {
             self.announce_spans(changed, message::HistoryChangeCause::Revised, false);
         }
         if !request.dry_run && !request.sensor_id.is_empty() {
-            self.follow_sensor(device, &request.sensor_id);
+            self.follow_sensor(device, &request.sensor_id, was_mistyped);
             self.note_author(&request.name, rights);
+        }
+        if let Some(time_us) = id_time_us.filter(|_| !request.dry_run) {
+            self.backdate_address(device, time_us);
         }
         Ok(Reply::Done(message::Done::default()))
     }
@@ -122,7 +130,7 @@ impl Decider<'_> {
             RequestedId::Present | RequestedId::Omitted => {}
             RequestedId::New => {
                 let was_mistyped = replaces && !sensor.awaits_meter;
-                set_id(&mut sensor, twin, &request.sensor_id, was_mistyped);
+                self.set_id(&mut sensor, twin, &request.sensor_id, was_mistyped);
                 sensor.awaits_meter = false;
             }
         }
@@ -142,7 +150,7 @@ impl Decider<'_> {
             return Err(Failure::invalid("correct", format!("`{}` has had no exchange to correct", request.name)));
         };
         if RequestedId::of(request, twin) == RequestedId::New {
-            set_id(&mut sensor, twin, &request.sensor_id, true);
+            self.set_id(&mut sensor, twin, &request.sensor_id, true);
         }
         let mut totals = Vec::new();
         for attribute in self.counters(twin, kind) {
@@ -167,6 +175,25 @@ impl Decider<'_> {
         Ok(Exchanged { sensor, totals })
     }
 
+    /// Gives the sensor a new id. The present id becomes a former one, unless `is_correction` says that it was mistyped.
+    fn set_id(&self, sensor: &mut Sensor, twin: TwinRef<'_>, id: &str, is_correction: bool) {
+        if !is_correction || sensor.id.is_empty() {
+            let address = replaced_id(twin, id).to_owned();
+            let undated_us = if sensor.former_ids.is_empty() { 0 } else { sensor.exchanged_us };
+            let since_us = sensor.earlier_ids.last().map_or(undated_us, |last| last.until_us);
+            let until_us = if is_correction { sensor.exchanged_us } else { self.now.0 };
+            sensor.former_ids.push(address.clone());
+            if self.catalog.knows(ADDRESS_TIMES_VERSION) {
+                sensor.earlier_ids.push(EarlierAddress { address, since_us, until_us });
+            }
+        }
+        let key = sensor_key(id);
+        sensor.former_ids.retain(|former| sensor_key(former) != key);
+        sensor.former_ids.drain(..sensor.former_ids.len().saturating_sub(FORMER_IDS_MAX));
+        sensor.earlier_ids.drain(..sensor.earlier_ids.len().saturating_sub(FORMER_IDS_MAX));
+        id.clone_into(&mut sensor.id);
+    }
+
     fn without_unused_counts(&self, twin: TwinRef<'_>, kind: &Kind, request: &ExchangeSensor) -> ExchangeSensor {
         let mut request = request.clone();
         for counts in [&mut request.old_counts, &mut request.new_counts] {
@@ -189,6 +216,17 @@ impl Decider<'_> {
     }
 }
 
+/// The id of the sensor that `new_id` replaces. If nobody has stated one, a bound device reports under the address in
+/// its binding, which need not be its name.
+fn replaced_id<'a>(twin: TwinRef<'a>, new_id: &str) -> &'a str {
+    let binding = twin.binding().filter(|binding| !binding.has_tag() && twin.stated_sensor_id().is_none());
+    let is_other_id = |address: &&str| {
+        (1..=NAME_PART_BYTES_MAX).contains(&address.len())
+            && [twin.sensor_id(), new_id].iter().all(|id| sensor_key(id) != sensor_key(address))
+    };
+    binding.map(|binding| binding.address.as_str()).filter(is_other_id).unwrap_or(twin.sensor_id())
+}
+
 /// For a device whose sensor was replaced, refuses a DevEUI label that differs from the new sensor's id. Otherwise,
 /// importing an outdated device list would appear to bring the old sensor back.
 pub(super) fn check_label(description: &Description) -> Result<(), String> {
@@ -198,19 +236,6 @@ pub(super) fn check_label(description: &Description) -> Result<(), String> {
         ),
         _ => Ok(()),
     }
-}
-
-/// Gives the sensor a new id. The present id becomes a former one, unless `is_correction` says that it was mistyped.
-fn set_id(sensor: &mut Sensor, twin: TwinRef<'_>, id: &str, is_correction: bool) {
-    if !is_correction || sensor.id.is_empty() {
-        sensor.former_ids.push(twin.sensor_id().to_owned());
-    }
-    let key = sensor_key(id);
-    sensor.former_ids.retain(|former| sensor_key(former) != key);
-    if sensor.former_ids.len() > FORMER_IDS_MAX {
-        sensor.former_ids.remove(0);
-    }
-    id.clone_into(&mut sensor.id);
 }
 
 fn with_sensor(twin: TwinRef<'_>, sensor: Sensor) -> fact::Fact {

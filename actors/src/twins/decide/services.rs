@@ -226,7 +226,7 @@ impl Decider<'_> {
                 reported.extend(trials::reported(step, device, kind, &about.figures)?);
                 continue;
             }
-            let values = values_of(kind, &about.figures, "derived", |attribute| attribute.derived)?;
+            let values = values_of(kind, &about.figures, "derived", |it| it.derived && !it.is_computed())?;
             reported.extend(values.into_iter().map(|(attribute, value)| (device.number(), attribute, value)));
         }
         Ok((reported, unknown))

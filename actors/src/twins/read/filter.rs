@@ -48,12 +48,14 @@ impl<'f> Filter<'f> {
             out_of_service,
             outranked_schedule,
             connector,
+            addresses,
             search: _,
             sensor_keys: _,
             points: _,
         } = self.filter;
-        // This condition is checked first as a fast path, since connectors use it often.
-        if *sensor_id_within_s > 0 && !has_sensor_id_within(twin, *sensor_id_within_s) {
+        // These conditions are checked first as a fast path, since connectors use them often.
+        let is_outdated = *sensor_id_within_s > 0 && !has_sensor_id_within(twin, *sensor_id_within_s);
+        if is_outdated || addresses.as_ref().is_some_and(|addresses| !addresses.selects(twin)) {
             return false;
         }
         let binding = twin.binding();
@@ -98,7 +100,8 @@ impl<'f> Filter<'f> {
 }
 
 fn has_sensor_id_within(twin: TwinRef<'_>, seconds: u32) -> bool {
-    let stated_us = twin.sensor().map_or(0, |sensor| sensor.exchanged_us).max(twin.registered_us());
+    let stated_us =
+        twin.sensor().map_or(0, |sensor| sensor.exchanged_us.max(sensor.backdated_us)).max(twin.registered_us());
     twin.state.time().0 - stated_us <= i64::from(seconds) * SECOND_US && twin.stated_sensor_id().is_some()
 }
 

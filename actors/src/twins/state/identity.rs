@@ -91,13 +91,23 @@ impl Identity {
         rare.map_or(&[], |rare| &rare.earlier_labels)
     }
 
-    /// Adds `earlier`, and keeps only the labels that were replaced at or after `since_us`.
+    /// Adds `earlier`, and keeps only the labels that were replaced at or after `since_us`. References stay.
     pub(crate) fn keep_labels(&mut self, earlier: message::EarlierLabels, since_us: i64) {
         let details = Arc::make_mut(self.details.get_or_insert_default());
         let kept = &mut details.rare.get_or_insert_default().earlier_labels;
         kept.push(earlier);
-        kept.retain(|labels| labels.time_us >= since_us);
+        let recent = |it: message::EarlierLabels| if it.time_us >= since_us { Some(it) } else { it.only_references() };
+        *kept = std::mem::take(kept).into_iter().filter_map(recent).collect();
         kept.drain(..kept.len().saturating_sub(EARLIER_LABELS_MAX));
+    }
+
+    /// Makes the present labels and references count in totals for the whole past.
+    pub(crate) fn forget_membership(&mut self) {
+        let rare = self.details.as_mut().and_then(|details| Arc::make_mut(details).rare.as_mut());
+        for earlier in rare.into_iter().flat_map(|rare| &mut rare.earlier_labels) {
+            earlier.references.clear();
+            earlier.key_digests.clear();
+        }
     }
 
     pub(crate) fn labels(&self) -> &BTreeMap<String, String> {

@@ -180,7 +180,7 @@ impl<'a> TwinRef<'a> {
         Some(&self.twin.desired_values.in_force().find(|desired| desired.attribute == attribute)?.value)
     }
 
-    fn stated_or_label(self, attribute: Option<&Attribute>, name: &str) -> Option<&'a str> {
+    pub(crate) fn stated_or_label(self, attribute: Option<&Attribute>, name: &str) -> Option<&'a str> {
         let stated = attribute.and_then(|attribute| self.value(attribute)?.text());
         stated.or_else(|| Some(self.labels().get(name)?)).filter(|target| !target.is_empty())
     }

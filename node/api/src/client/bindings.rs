@@ -1,13 +1,16 @@
 //! The bindings of devices to connectors. Each method takes any number of devices, and returns their outcomes in order.
 
+use prost::Message as _;
+
 use super::Client;
-use crate::DeviceName;
 use crate::error::ApiError;
 use crate::v1::{
-    BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, ClaimDevicesRequest, ConfirmPlantsRequest,
-    DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, DevicePlant, DevicePoints,
-    FindSensorsRequest, FoundSensor, GetBindingRevisionRequest, RecordPlantsRequest, YieldDevicesRequest,
+    AddressHistory, AddressSource, BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision,
+    ClaimDevicesRequest, ConfirmPlantsRequest, DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress,
+    DeviceInputs, DevicePlant, DevicePoints, FindDevicesRequest, FindSensorsRequest, FoundSensor,
+    GetBindingRevisionRequest, RecordPlantsRequest, SourceAddress, YieldDevicesRequest,
 };
+use crate::{ADDRESSES_MAX, DeviceName, REQUEST_BYTES_MAX};
 
 /// Maximum number of devices in one request.
 const DEVICES_MAX: usize = 1_000;
@@ -132,5 +135,20 @@ impl Client {
             sensors.extend(self.call(None, FindSensorsRequest { ids: ids.to_vec() }).await?.sensors);
         }
         Ok(sensors)
+    }
+
+    /// Says which device each address means at each time.
+    pub async fn find_devices(
+        &self,
+        source: &AddressSource,
+        addresses: &[SourceAddress],
+    ) -> Result<Vec<AddressHistory>, ApiError> {
+        let longest_bytes = addresses.iter().map(SourceAddress::encoded_len).fold(1, usize::max);
+        let mut histories = Vec::new();
+        for addresses in addresses.chunks((REQUEST_BYTES_MAX / 2 / longest_bytes).clamp(1, ADDRESSES_MAX)) {
+            let request = FindDevicesRequest { source: Some(source.clone()), addresses: addresses.to_vec() };
+            histories.extend(self.call(None, request).await?.addresses);
+        }
+        Ok(histories)
     }
 }

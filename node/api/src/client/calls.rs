@@ -50,6 +50,7 @@ calls! {
         // A late repeat might end a newer override.
         confirm_plants(ConfirmPlantsRequest) -> v1::BindingOutcomes: Write,
         get_binding_revision(GetBindingRevisionRequest) -> v1::BindingRevision: Read,
+        find_devices(FindDevicesRequest) -> v1::FindDevicesResponse: Read,
         find_sensors(FindSensorsRequest) -> v1::FindSensorsResponse: Read,
     }
     sensor_service_client::SensorServiceClient {
@@ -105,6 +106,15 @@ calls! {
         pause_schedule(PauseScheduleRequest) -> v1::PauseScheduleResponse: IdempotentWrite,
         // A repeat would find it removed.
         remove_schedule(RemoveScheduleRequest) -> v1::RemoveScheduleResponse: Write,
+    }
+    formula_service_client::FormulaServiceClient {
+        // A late repeat might undo a colleague's change.
+        put_formula(PutFormulaRequest) -> v1::Formula: LongWrite,
+        preview_formula(PreviewFormulaRequest) -> v1::FormulaPreview: Search,
+        list_formulas(ListFormulasRequest) -> v1::ListFormulasResponse: Read,
+        remove_formula(RemoveFormulaRequest) -> v1::RemoveFormulaResponse: Write,
+        release_formula(ReleaseFormulaRequest) -> v1::Formula: Write,
+        list_formula_inputs(ListFormulaInputsRequest) -> v1::ListFormulaInputsResponse: Search,
     }
     town_service_client::TownServiceClient {
         get_town_settings(GetTownSettingsRequest) -> v1::TownSettings: Read,

@@ -217,9 +217,15 @@ async fn next_report(reports: &mut mpsc::Receiver<Report>, shared: &Shared) -> O
 }
 
 /// The next report whose device has moved since it was sent. Resolves the other doubted ones.
+///
+/// A restored cluster may reject the readings of a new name before it accepts the old name. Such a report stays in the
+/// queue, which is checked again after each event and tick.
 fn next_of_moved(shared: &Shared) -> Option<Report> {
+    let may_return = |report: &Report| {
+        report.outcomes.iter().any(|outcome| outcome.rejection.is_some()) && shared.stream.is_alias_stale(report.alias)
+    };
     loop {
-        let mut report = shared.state.lock().batches.doubted.pop_front()?;
+        let mut report = shared.state.lock().batches.doubted.pop_front_if(|report| !may_return(report))?;
         if shared.stream.alias_at_node(report.alias) != report.alias_at_node {
             report.is_doubted = false;
             report.unacknowledged = report.readings.len();

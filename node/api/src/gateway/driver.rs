@@ -23,7 +23,7 @@ use super::recent::RecentAcknowledgements;
 use super::redirects::Redirects;
 use super::totals::StreamTotals;
 use super::window::Window;
-use super::{BatchSequence, Declaration, Outlasts};
+use super::{BatchSequence, Declaration, Outlasts, lock};
 use crate::backoff::Resume;
 use crate::client::Client;
 use crate::endpoints::EndpointId;
@@ -182,6 +182,7 @@ impl Driver {
     /// Prepares everything that must be sent again on a new connection.
     fn begin_again(&mut self, connection: &Connection) {
         self.urgent = self.attachments.resume().into_iter().map(Frame::attach).collect();
+        lock(&self.redirects).resume();
         let recent = self.recent.resume(Instant::now());
         if !recent.is_empty() {
             self.urgent.push_back(Frame::acknowledgements(recent));

@@ -24,12 +24,24 @@ struct Redirect {
     hops: usize,
     /// The node's answer to the attachment of `alias`.
     answer: Option<AttachedDevice>,
+    /// Whether `answer` is from an earlier connection. A restore may have undone the move since.
+    is_stale: bool,
 }
 
 impl Redirects {
     /// The alias under which the node knows the device now.
     pub(super) fn current(&self, own: u32) -> u32 {
         self.by_own.get(&own).map_or(own, |redirect| redirect.alias)
+    }
+
+    /// Whether the device may be about to return to an earlier alias.
+    pub(super) fn is_stale(&self, own: u32) -> bool {
+        self.by_own.get(&own).is_some_and(|redirect| redirect.is_stale)
+    }
+
+    /// Call it for each new connection, on which all aliases are attached again.
+    pub(super) fn resume(&mut self) {
+        self.by_own.values_mut().for_each(|redirect| redirect.is_stale = true);
     }
 
     fn own(&self, alias: u32) -> u32 {
@@ -50,7 +62,7 @@ impl Redirects {
         }
         let alias = self.used.claim_highest(self.owners.keys().next().copied())?;
         self.owners.insert(alias, own);
-        self.by_own.insert(own, Redirect { alias, hops, answer: None });
+        self.by_own.insert(own, Redirect { alias, hops, ..Redirect::default() });
         Some(Attachment { alias, device: moved.device, first: false })
     }
 
@@ -60,10 +72,11 @@ impl Redirects {
         let Some(redirect) = self.by_own.get_mut(&own) else { return };
         let is_current = redirect.alias == answer.alias;
         // An earlier name is valid again after a restore, or when the device has returned.
-        if answer.error.is_empty() && (is_current || redirect.answer.is_some()) {
-            *redirect = Redirect { alias: answer.alias, hops: 0, answer: Some(answer.clone()) };
+        if answer.error.is_empty() && (is_current || redirect.is_stale || redirect.answer.is_some()) {
+            *redirect = Redirect { alias: answer.alias, hops: 0, answer: Some(answer.clone()), is_stale: false };
         } else if is_current {
             redirect.answer = Some(answer.clone());
+            redirect.is_stale = false;
         }
     }
 
@@ -101,6 +114,21 @@ mod tests {
         redirects.answered(&answer(7, ""));
         redirects.answered(&answer(third, "not registered"));
         assert_eq!(redirects.current(7), 7);
+    }
+
+    #[test]
+    fn after_a_resume_a_move_is_stale_until_a_name_is_accepted_or_the_newest_is_refused() {
+        for (old_error, new_error) in [("", "not registered"), ("moved", ""), ("moved", "retired")] {
+            let mut redirects = Redirects::default();
+            let new = follow(&mut redirects, 7).unwrap();
+            redirects.resume();
+            assert!(redirects.is_stale(7) && !redirects.is_stale(8));
+            redirects.answered(&answer(7, old_error));
+            assert_eq!(redirects.is_stale(7), !old_error.is_empty());
+            redirects.answered(&answer(new, new_error));
+            assert!(!redirects.is_stale(7));
+            assert_eq!(redirects.current(7), if old_error.is_empty() { 7 } else { new });
+        }
     }
 
     #[test]

@@ -21,11 +21,12 @@ use kvarter_api::v1::{AccessScope, Caller, Kind, ListTwinsRequest, ReadHistoryRe
 use kvarter_api::{Client, DeviceName, TwinSelection};
 use kvarter_conventions::{is_about_people, short, unit_symbol, without_drills};
 use kvarter_kit::{holds_everywhere, time};
+use kvarter_model::metering::BUILDING;
 use kvarter_records::Kind as _;
 use kvarter_records::kinds::{Building, building};
 
 use self::daily_use::DailyUse;
-use self::inventory::{Asset, BUILDING, Inventory, RowLayout};
+use self::inventory::{Asset, Inventory, RowLayout};
 use self::period::{DayRange, Years};
 pub use self::question::Question;
 use self::question::{Counter, NO_DIVISOR, RowSubject};
@@ -136,7 +137,7 @@ async fn read_inventory(
     years: Years,
     zone: &TimeZone,
 ) -> anyhow::Result<Inventory> {
-    let mut inventory = Inventory { meters: read_assets(client, meter_kind, per).await?, ..Inventory::default() };
+    let mut inventory = Inventory { meters: read_assets(client, meter_kind, per, zone).await?, ..Inventory::default() };
     let begin = years.before.first.to_zoned_datetime(zone.clone())?.timestamp();
     let mut request = ListTwinsRequest {
         parent: "districts/-".to_owned(),
@@ -149,30 +150,30 @@ async fn read_inventory(
         let page = client.twin_page(request.clone()).await?;
         let twins = without_drills(&page.twins);
         let recent = twins.filter(|twin| twin.retire_time.is_some_and(|retired| time::from_message(retired) > begin));
-        inventory.retired.extend(recent.map(|twin| Asset::of(twin, per)));
+        inventory.retired.extend(recent.map(|twin| Asset::of(twin, per, zone)));
         request.page_token = page.next_page_token;
         if request.page_token.is_empty() {
             break;
         }
     }
     if subject == RowSubject::Buildings {
-        inventory.buildings = read_assets(client, Building::NAME, per).await?;
-        read_links(client, &mut inventory).await?;
+        inventory.buildings = read_assets(client, Building::NAME, per, zone).await?;
+        read_links(client, &mut inventory, zone).await?;
     }
     Ok(inventory)
 }
 
-async fn read_assets(client: &Client, kind: &str, per: Option<&str>) -> anyhow::Result<Vec<Asset>> {
+async fn read_assets(client: &Client, kind: &str, per: Option<&str>, zone: &TimeZone) -> anyhow::Result<Vec<Asset>> {
     let mut assets = Vec::new();
     let mut pages = client.twins(TwinSelection { kind: Some(kind.to_owned()), ..TwinSelection::default() });
     while let Some(twins) = pages.next().await? {
-        assets.extend(without_drills(&twins).map(|twin| Asset::of(twin, per)));
+        assets.extend(without_drills(&twins).map(|twin| Asset::of(twin, per, zone)));
     }
     Ok(assets)
 }
 
 /// Reads the other devices through which meters are supplied, such as cabinets, with one call for each level.
-async fn read_links(client: &Client, inventory: &mut Inventory) -> anyhow::Result<()> {
+async fn read_links(client: &Client, inventory: &mut Inventory, zone: &TimeZone) -> anyhow::Result<()> {
     let mut asked = BTreeSet::new();
     loop {
         let mut unknown = inventory.unknown_upstreams();
@@ -182,7 +183,7 @@ async fn read_links(client: &Client, inventory: &mut Inventory) -> anyhow::Resul
             return Ok(());
         }
         let twins = client.twins_following(&names).await?;
-        inventory.links.extend(twins.values().map(|twin| Asset::of(twin, None)));
+        inventory.links.extend(twins.values().map(|twin| Asset::of(twin, None, zone)));
     }
 }
 
@@ -208,7 +209,7 @@ async fn read_use(
     };
     let (outline, mut stream) = client.read_history(request).await?;
     let mut attributes = outline.kinds.iter().flat_map(|kind| &kind.attributes);
-    if attributes.any(|attribute| attribute.summary != "counter") {
+    if attributes.any(|attribute| !crate::history::is_use(attribute)) {
         bail!("`{counter}` is not a counter, so it has no use to compare");
     }
     while let Some(message) = stream.next().await? {

@@ -13,10 +13,11 @@ use std::fmt;
 use std::io::Write;
 
 use anyhow::{bail, ensure};
-use kvarter_api::v1::{DeviceHistory, HistoryOutline, KindClass, ReadHistoryRequest};
+use kvarter_api::v1::{Attribute, DeviceHistory, HistoryOutline, KindClass, ReadHistoryRequest};
 use kvarter_api::{Client, DeviceName, HistoryStream, TwinSelection};
 use kvarter_conventions::{DeviceId, short};
 use kvarter_import::sheet::{Dialect, Writer};
+use kvarter_model::Summary;
 
 use self::columns::Columns;
 pub use self::groups::Grouping;
@@ -196,4 +197,9 @@ fn write_device(
         rows += 1;
     }
     Ok(rows)
+}
+
+/// Whether the periods of `attribute` have an amount that is used: it is a counter, or a formula's sum of use.
+pub(crate) fn is_use(attribute: &Attribute) -> bool {
+    [Summary::Counter.name(), Summary::Amount.name()].contains(&attribute.summary.as_str())
 }

@@ -1,5 +1,6 @@
 //! What `kvarter doctor` asks of the cluster. It makes no call that would be denied, since denials fill the audit log.
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
 use jiff::Timestamp;
@@ -93,7 +94,7 @@ impl Facts {
             ask(&may_audit, Box::pin(client.credentials(""))),
             ask(&may_read, Box::pin(parts::read(client))),
             ask(&may_read, Box::pin(read_connectors(client))),
-            ask(&may_read, Box::pin(ServedDevices::read(client))),
+            ask(&may_read, Box::pin(served_devices(client))),
             ask(&may_read, Box::pin(read_receivers(client))),
             ask(&may_read, Box::pin(without_hand_back(client))),
         );
@@ -202,4 +203,10 @@ async fn read_town_alarms(client: &Client) -> Result<Vec<String>, ApiError> {
 async fn read_receivers(client: &Client) -> Result<Vec<ReceiverRecord>, ApiError> {
     let all = records(client, kinds::Receiver::NAME).await?.into_iter().map(ReceiverRecord::owning);
     Ok(all.filter(|record| !record.is(receiver::STATUS, receiver::Status::Removed)).collect())
+}
+
+async fn served_devices(client: &Client) -> Result<ServedDevices, ApiError> {
+    let mut served = ServedDevices::read(client).await?;
+    served.eui_owners.look_up(client, &BTreeSet::new()).await?;
+    Ok(served)
 }

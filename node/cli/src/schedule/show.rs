@@ -181,6 +181,9 @@ fn hours(schedule: &Schedule, time_zone: &str) -> String {
 }
 
 fn condition(condition: &ScheduleCondition) -> String {
+    if !condition.text.is_empty() {
+        return condition.text.clone();
+    }
     let amount = |number: f64| format!("{number} {}", condition.unit).trim_end().to_owned();
     let limit = condition.limit.as_ref();
     let start = limit.and_then(Value::number).map_or_else(|| condition.limit_attribute.clone(), amount);

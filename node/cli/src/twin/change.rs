@@ -74,6 +74,9 @@ pub(crate) struct Change {
     /// Priority of the values: the highest wins
     #[arg(long, value_parser = priority(), default_value = "operator")]
     priority: Priority,
+    /// The earlier references and labels were mistakes: totals and comparisons use the new ones for the whole past
+    #[arg(long)]
+    whole_past: bool,
     /// Set them only if the twin has this version
     #[arg(long, value_name = "VERSION", value_parser = clap::value_parser!(u64).range(1..))]
     if_version: Option<u64>,
@@ -156,6 +159,11 @@ impl Change {
         let mut answer = client.patch_desired(request).await?;
         if !description.is_empty() {
             answer.version = description.apply(&self.device, client).await?;
+        }
+        if self.whole_past {
+            let name = self.device.to_string();
+            let correction = PatchDesiredRequest { name, corrects_past: true, ..PatchDesiredRequest::default() };
+            answer.version = client.patch_desired(correction).await?.version;
         }
         let mut text = format!("{done}; the twin has version {} now", answer.version);
         if !output.is_json() && !answer.outranked_by.is_empty() {

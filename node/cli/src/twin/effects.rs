@@ -113,6 +113,9 @@ fn sentence(effect: &Effect) -> String {
         EffectType::Playbook => {
             format!("playbook {subject} no longer steers {devices} in incidents of the present district")
         }
+        EffectType::FormulaLoses => {
+            format!("formula {subject} loses {devices}, since it selects by the present district")
+        }
         EffectType::Trial => {
             format!("the running trial {subject} is affected by {devices}, which can spoil its result")
         }

@@ -46,7 +46,7 @@ hours, days or months of the city's time zone, and counters as consumption.")]
 pub(crate) struct HistoryArguments {
     /// DISTRICT/DEVICE, or the id of a device. With --csv, a filter such as --kind can replace it
     device: Option<String>,
-    /// Name of the attribute; `kvarter kind get KIND` shows them. With --csv several, by default all that devices measure
+    /// Name of the attribute; `kvarter kind get KIND` shows them. With --csv several, by default all that is measured or computed
     #[arg(value_name = "ATTRIBUTE")]
     attributes: Vec<String>,
     #[command(flatten)]

@@ -3,7 +3,7 @@
 use std::io::{self, IsTerminal as _};
 use std::time::Duration;
 
-use anyhow::ensure;
+use anyhow::{anyhow, ensure};
 use jiff::tz::TimeZone;
 use kvarter_api::v1::{ErrorCause, ExchangeSensorRequest, Import, Sensor};
 use kvarter_api::{Client, DeviceName};
@@ -28,7 +28,10 @@ pub(crate) struct Exchange {
     /// What the new meter showed at the start. Default: its first reading
     #[arg(long, value_name = "ATTRIBUTE=COUNT", value_parser = count)]
     new: Vec<(String, f64)>,
-    /// Correct the id or the counts of the last exchange, instead of entering another one
+    /// When the work was done, such as "2026-12-01 09:30" in the town's time zone. Default: now
+    #[arg(long, value_name = "TIME")]
+    at: Option<String>,
+    /// Correct the id, the counts or the time of the last exchange, instead of entering another one
     #[arg(long)]
     correct: bool,
     /// Accept a count that is far from the meter's last reading, without asking
@@ -43,7 +46,12 @@ fn count(text: &str) -> Result<(String, f64), &'static str> {
 
 impl Exchange {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
+        let exchange_time = match &self.at {
+            Some(at) => Some(time::parse(at, &time::city_zone(client).await?).map_err(|it| anyhow!("--at: {it}"))?),
+            None => None,
+        };
         let request = ExchangeSensorRequest {
+            exchange_time: exchange_time.map(time::to_message),
             name: self.device.to_string(),
             sensor_id: self.sensor.unwrap_or_default(),
             old_counts: self.old.into_iter().collect(),

@@ -1,11 +1,11 @@
 //! Warns of added devices that have the `DevEUI` of another device, since only one of them gets its readings.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use kvarter_api::v1::{Device, Twin};
 use kvarter_api::{ApiError, Client, DeviceName};
-use kvarter_conventions::{DEV_EUI_LABEL, short};
+use kvarter_conventions::DEV_EUI_LABEL;
 use kvarter_edge::eui_owners::EuiOwners;
 use kvarter_kit::or_empty;
 
@@ -28,17 +28,7 @@ async fn check(devices: &[AddedDevice], client: &Client) -> Result<Vec<String>, 
         let twins = or_empty(client.twins_named(&names, Duration::ZERO).await)?;
         add_owners(&mut owners, devices, twins);
     }
-    let euis = owners.euis();
-    if euis.is_empty() {
-        return Ok(Vec::new());
-    }
-    let sensors = client.find_sensors(&euis).await?;
-    // In a dry run, the cluster still finds an added device by the DevEUI that it is about to lose.
-    let added: BTreeSet<&str> = devices.iter().map(|(name, _)| name.as_str()).collect();
-    for found in sensors.into_iter().filter(|found| !added.contains(found.device.as_str())) {
-        let is_hidden = found.device.is_empty();
-        owners.add(found.id, if is_hidden { "a device outside of your role".to_owned() } else { short(&found.device) });
-    }
+    owners.look_up(client, &devices.iter().map(|(name, _)| name.short()).collect()).await?;
     Ok(owners.warnings())
 }
 
@@ -67,11 +57,12 @@ mod tests {
         let device = Device { name: name("quay/changed").to_string(), labels, ..Device::default() };
         let devices = [
             (name("quay/changed"), Some("24E124713D320001".to_owned())),
-            (name("quay/new"), Some("24E124713D320002".to_owned())),
-            (name("quay/24e124713d320003"), None),
+            (name("quay/new"), Some("24E124713D320000".to_owned())),
+            (name("quay/24e124713d320001"), None),
         ];
         let mut owners = EuiOwners::default();
         add_owners(&mut owners, &devices, vec![Twin { device: Some(device), ..Twin::default() }]);
-        assert_eq!(owners.euis(), ["24e124713d320001", "24e124713d320002", "24e124713d320003"]);
+        let [warning] = &owners.warnings()[..] else { panic!("{:?}", owners.warnings()) };
+        assert!(warning.starts_with("quay/changed and quay/24e124713d320001 share"), "{warning}");
     }
 }

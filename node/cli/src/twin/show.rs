@@ -18,7 +18,7 @@ use serde_json::{Map, Value as Json};
 
 use super::{authors, availability, hold_text, holder, labels, plant, references, release, running};
 use crate::table::Table;
-use crate::{json, subjects};
+use crate::{formula, json, subjects};
 
 /// The code of things that are counted.
 const PIECES: &str = "C62";
@@ -50,6 +50,10 @@ pub(crate) async fn get(name: &DeviceName, stale: Duration, client: &Client, out
     note.map_or(Ok(()), |note| output.line(note))?;
     // A stale read must work without a leader.
     if stale.is_zero() {
+        if kind.attributes.iter().any(|attribute| !attribute.formula.is_empty()) {
+            let formulas = client.formula_inputs(name).await?;
+            formula::inputs::lines(&formulas, &device.name, &zone).iter().try_for_each(|line| output.line(line))?;
+        }
         let labels: Vec<_> = device.labels.iter().map(|(name, text)| (name, Value::from(text.as_str()))).collect();
         let labels = labels.iter().filter(|(name, _)| twin.value(name).is_none()).map(|(name, it)| (name.as_str(), it));
         let values = kind.attributes.iter().filter_map(|it| Some((it.name.as_str(), twin.value(&it.name)?)));

@@ -2,7 +2,8 @@
 kind: sharing_station
 each: /data/stations
 # A station that is not on the street must get no vehicles.
-skip_unless: /is_installed
+offline_unless: /is_installed
+ttl: /ttl
 device: /station_id
 # Version 3 has a name for each language.
 title: [/name/0/text, /name]
@@ -12,6 +13,8 @@ longitude: /lon
 time: [/last_reported, /last_updated]
 attributes:
   numVehiclesAvailable: [/num_vehicles_available, /num_bikes_available]
+  # A station with unlimited room has no such count.
+  numDocksAvailable: /num_docks_available
   capacity: /capacity
   # Version 1 has 0 and 1, and later versions have booleans.
   isRenting: /is_renting

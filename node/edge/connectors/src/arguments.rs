@@ -10,12 +10,13 @@ use kvarter_api::v1::{AccessScope, Point};
 use kvarter_conventions::{NAME_PART_BYTES_MAX, name_part};
 use kvarter_kit::parse_duration;
 use kvarter_kit::part::Grant;
+use kvarter_records::lookup::CONNECTOR_LABEL;
 
 use crate::bindings::Owner;
 use crate::connector::{CITY, Description, Kinds, plain_kind};
 use crate::health;
 use crate::key_error::suspect;
-use crate::naming::{CONNECTOR_LABEL, Naming, Template};
+use crate::naming::{Naming, Template};
 
 #[derive(Debug, clap::Args)]
 pub(crate) struct CommonArguments {

@@ -9,9 +9,12 @@ pub(crate) mod watch;
 
 use std::collections::HashMap;
 
+use jiff::Timestamp;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::ConnectorBinding;
-use kvarter_conventions::eui;
+
+pub(crate) use self::addresses::spelt_for_topics;
+use self::watch::BoundTwin;
 
 /// A connector as bindings name it.
 #[derive(Clone, Debug)]
@@ -70,36 +73,28 @@ struct Bound {
 
 pub(crate) struct Bindings {
     pub(crate) owner: Owner,
-    /// False while the cluster's version has no bindings.
-    pub(crate) is_supported: bool,
     devices: HashMap<DeviceName, Bound>,
     by_sender: HashMap<Sender, DeviceName>,
-    /// The devices by the EUIs of their replaced sensors.
-    by_former_eui: HashMap<String, DeviceName>,
+    /// Since when a device has had its address, as in [`BoundTwin`].
+    address_times: HashMap<DeviceName, Timestamp>,
 }
 
 impl Bindings {
     pub(crate) fn new(owner: Owner) -> Self {
-        Self {
-            owner,
-            is_supported: false,
-            devices: HashMap::new(),
-            by_sender: HashMap::new(),
-            by_former_eui: HashMap::new(),
-        }
+        Self { owner, devices: HashMap::new(), by_sender: HashMap::new(), address_times: HashMap::new() }
     }
 
     pub(crate) fn device_of(&self, sender: &Sender) -> Option<&DeviceName> {
         self.by_sender.get(sender)
     }
 
-    /// Returns the device whose sensor with the id `id` has been replaced, if that id is an EUI.
-    pub(crate) fn former_device_of(&self, id: &str) -> Option<&DeviceName> {
-        self.by_former_eui.get(&eui(id)?)
+    /// Whether the device had its present address at `time`. `None` means the present.
+    pub(crate) fn had_address(&self, name: &DeviceName, time: Option<Timestamp>) -> bool {
+        time.zip(self.address_times.get(name)).is_none_or(|(time, since)| *since <= time)
     }
 
-    pub(crate) fn note_former_sensors(&mut self, name: &DeviceName, ids: &[String]) {
-        self.by_former_eui.extend(ids.iter().filter_map(|id| Some((eui(id)?, name.clone()))));
+    pub(crate) fn note_address_time(&mut self, name: &DeviceName, twin: &BoundTwin) {
+        self.address_times.extend(twin.address_time.map(|since| (name.clone(), since)));
     }
 
     pub(crate) fn contains(&self, name: &DeviceName) -> bool {
@@ -140,7 +135,7 @@ impl Bindings {
     pub(crate) fn clear(&mut self) {
         self.devices.clear();
         self.by_sender.clear();
-        self.by_former_eui.clear();
+        self.address_times.clear();
     }
 }
 

@@ -2,9 +2,10 @@
 //! and attached to the gateway session. A device that is moved while the connector runs keeps its old name here.
 //!
 //! [`registration`] finds or registers the twins of new senders, and [`claims`] keeps the devices in step with
-//! their bindings.
+//! their bindings. [`exchanges`] notices exchanged sensors in time.
 
 mod claims;
+mod exchanges;
 mod member;
 mod records;
 mod registration;
@@ -15,11 +16,12 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use kvarter_api::v1::{Kind, Twin, Value};
 use kvarter_api::{ApiError, Client, DeviceName, Gateway};
-use kvarter_conventions::NAME_PART_BYTES_MAX;
 use kvarter_kit::through_outages;
 use kvarter_records::kinds::connector::text;
+use kvarter_records::lookup::moves;
 use tokio::time::Instant;
 
+pub(crate) use self::exchanges::ExchangeWatch;
 use self::member::Member;
 pub(crate) use self::member::{Candidate, Contact};
 use crate::bindings::Owner;
@@ -30,8 +32,6 @@ use crate::last_readings::LastReadings;
 use crate::naming::{Naming, is_steerable};
 use crate::observation::{Address, Observation, Refusal, quoted};
 use crate::promises::Delivering;
-use crate::senders::spelt_for_topics;
-use crate::unbound::moves;
 
 /// Maximum number of devices of one connector.
 const CONNECTOR_DEVICES_MAX: usize = 200_000;
@@ -114,15 +114,9 @@ impl<'a> Directory<'a> {
     }
 
     /// Attaches the devices that this connector served before it was restarted, so that they get their desired values
-    /// before they next report. `bound` is `None` if the cluster has no bindings.
-    pub(crate) async fn attach_known(
-        &self,
-        bound: Option<Vec<BoundTwin>>,
-        naming: &mut Naming,
-    ) -> Result<(), ApiError> {
-        if let Some(bound) = bound {
-            self.follow_listing(bound, naming).await?;
-        }
+    /// before they next report.
+    pub(crate) async fn attach_known(&self, bound: Vec<BoundTwin>, naming: &mut Naming) -> Result<(), ApiError> {
+        self.follow_listing(bound, naming).await?;
         if naming.tag_label.is_some() {
             return Ok(());
         }
@@ -146,13 +140,14 @@ impl<'a> Directory<'a> {
         Ok(())
     }
 
-    /// After the cluster was restored from a backup, forgets the devices that the backup lacks, so that their next
-    /// message registers them again.
-    async fn follow_restore(&self) -> Result<(), ApiError> {
+    /// After the cluster was restored from a backup, forgets the names that the backup lacks. The next message of such
+    /// a device finds it under the name that it had then, or registers it again.
+    pub(crate) async fn follow_restore(&self, naming: &mut Naming) -> Result<(), ApiError> {
         let cluster = self.client.cluster_id();
         if self.entries().cluster == cluster {
             return Ok(());
         }
+        naming.answers.clear();
         let names: Vec<_> = self.entries().members.keys().cloned().collect();
         for names in names.chunks(DEVICES_PER_CALL) {
             let kept = through_outages(|| self.client.twins_following(names)).await?;
@@ -219,18 +214,7 @@ impl<'a> Directory<'a> {
             });
         };
         let id = &observation.address.id;
-        let is_by_name = naming.by_sensor(observation) == Ok(None);
-        // Device names are derived from ids, so two different ids can yield the same name. Detect that, except for ids
-        // that are too long for a name: those are not stored in a label, and the name contains their hash.
-        let can_collide = member.owns_id && is_by_name && id.len() <= NAME_PART_BYTES_MAX;
-        if can_collide && !member.address.id.eq_ignore_ascii_case(id) {
-            let other = quoted(&member.address.id);
-            return Err(format!(
-                "{} would be named {}, like {other}: rename it, or change the label `id`",
-                quoted(id),
-                name.short()
-            ));
-        }
+        member.check_id(name, id)?;
         if is_steerable(&member.kind) && naming.bindings.contains(name) {
             naming.check_levels(name, &member.address, &observation.address)?;
         }
@@ -239,7 +223,7 @@ impl<'a> Directory<'a> {
         let is_steered = admitted.kind.attributes.iter().any(|attribute| attribute.writable);
         // If the device now spells its id differently, a desired value that was sent under the old spelling may still
         // be in force. So keep the old address for now. `store_addresses` changes it if no such value is in force.
-        let is_respelt = is_steered && member.has_route && is_by_name && member.address.id != *id;
+        let is_respelt = is_steered && member.has_route && member.is_by_name && member.address.id != *id;
         if !is_respelt && member.address != observation.address {
             member.address = observation.address.clone();
         }
@@ -353,24 +337,6 @@ impl<'a> Directory<'a> {
 
     pub(crate) fn kind_of(&self, name: &DeviceName) -> Option<Arc<Kind>> {
         self.entries().members.get(name).map(|member| Arc::clone(&member.kind))
-    }
-
-    /// Sends future commands and desired values of devices whose hardware was replaced to the new hardware's id, even
-    /// before that hardware has reported.
-    pub(crate) async fn follow_exchanges(&self, naming: &mut Naming) -> Result<(), ApiError> {
-        let mut outdated = Vec::new();
-        for (name, id) in naming.senders.exchanged() {
-            if let Some(member) = self.entries().members.get_mut(name)
-                && !naming.senders.is_sensor_of(name, &member.address.id)
-            {
-                if naming.bindings.contains(name) {
-                    outdated.push(name.clone());
-                } else {
-                    member.address.id = spelt_for_topics(id);
-                }
-            }
-        }
-        self.reread(&outdated, naming).await.map(drop)
     }
 
     pub(crate) fn refuse(&self, name: DeviceName, refusal: Refusal) {

@@ -13,7 +13,6 @@ use kvarter_kit::{printable, value_to_json as to_json};
 use crate::connector::{Connector, kind_named};
 use crate::naming::Naming;
 use crate::observation::{FittedValue, Message, Observation, Refusal, listed};
-use crate::unbound::moves;
 use crate::values::out_of_range;
 
 const RECORDING_BYTES_MAX: usize = 16 << 20;
@@ -32,14 +31,11 @@ pub(crate) fn recorded(file: &Path, connector: &impl Connector) -> anyhow::Resul
 }
 
 /// Prints the readings that each message would produce. Fails if any part of a message would be refused.
-pub(crate) async fn run(mut messages: Vec<Message>, naming: Naming, client: &Client) -> anyhow::Result<()> {
-    let mut names = BTreeSet::new();
-    for observation in messages.iter_mut().flat_map(|message| &mut message.observations).flatten() {
-        if let Some(by_dev_eui) = naming.by_known_dev_eui(observation, |_| false) {
-            *observation = by_dev_eui;
-        }
-        names.extend(naming.name(observation).ok());
-    }
+pub(crate) async fn run(messages: Vec<Message>, mut naming: Naming, client: &Client) -> anyhow::Result<()> {
+    let observations = || messages.iter().flat_map(|message| &message.observations).flatten();
+    naming.look_up(client, observations(), &as_member).await?;
+    let named = observations().filter_map(|observation| naming.name(&mut observation.clone(), &as_member).ok());
+    let names: BTreeSet<_> = named.collect();
     // All twins are read at once, because a node delays each call that names a district which does not exist yet.
     let twins = client.twins_following(&Vec::from_iter(names)).await?;
     let count = messages.len();
@@ -52,7 +48,7 @@ pub(crate) async fn run(mut messages: Vec<Message>, naming: Naming, client: &Cli
         }
         for observation in message.observations {
             let preview = match observation {
-                Ok(observation) => preview(&observation, &naming, &twins),
+                Ok(observation) => preview(observation, &naming, &twins),
                 Err(refusal) => Preview::refused(refusal),
             };
             is_refused |= !preview.refusals.is_empty();
@@ -74,20 +70,21 @@ impl Preview {
     }
 }
 
-fn preview(observation: &Observation, naming: &Naming, twins: &BTreeMap<DeviceName, Twin>) -> Preview {
-    let name = match naming.name(observation) {
+/// A dry run attaches nothing, so each device counts as attached under its present name.
+fn as_member(names: &[DeviceName]) -> Option<DeviceName> {
+    names.last().cloned()
+}
+
+/// A device of another connector is no reason to refuse, since a dry run is often made without `--name`.
+fn preview(mut observation: Observation, naming: &Naming, twins: &BTreeMap<DeviceName, Twin>) -> Preview {
+    let name = match naming.name(&mut observation, &as_member) {
         Ok(name) => name,
         Err(refusal) => return Preview::refused(refusal),
     };
     let twin = twins.get(&name);
-    // A device of another connector is no reason to refuse, since a dry run is often made without `--name`.
-    let unbound = twin.filter(|twin| twin.binding.is_none());
-    if let Some(refusal) = unbound.and_then(|twin| moves::attach_refusal(&name, twin)) {
-        return Preview::refused(refusal);
-    }
     let found = match twin.and_then(|twin| twin.device.clone()) {
         Some(device) => kind_named(naming.kinds(), &device.kind).map(|kind| (device, kind, "registered")),
-        None => naming.registration(&name, observation).map(|(device, kind)| (device, kind, "new")),
+        None => naming.registration(&name, &observation).map(|(device, kind)| (device, kind, "new")),
     };
     let (device, kind, state) = match found {
         Ok(found) => found,

@@ -3,11 +3,12 @@
 //! Start at [`watcher`], which has the order of the steps. [`inbox`] decides when a file is complete, [`copy`] reads it
 //! from the [`folder`] and gives it its id, and [`delivery`] stores its values. [`records`] lists the files in the
 //! cluster, [`punctuality`] decides whether one is missing, and [`coverage`] whether it lacks devices. [`expiry`]
-//! deletes old files.
+//! deletes old files, and [`crashes`] finds a file that ends the process.
 //! The reader of the files is in `node/shared/import`.
 
 mod copy;
 mod coverage;
+mod crashes;
 mod delivery;
 mod expiry;
 mod folder;
@@ -30,9 +31,12 @@ use kvarter_conventions::time::DAY;
 use kvarter_import::readings::Devices;
 use kvarter_kit::part::{Grant, Inspection, Needs};
 use kvarter_kit::{ConnectionArguments, parse_duration, time};
+use kvarter_records::lookup::FILES_PROTOCOL;
 
 use self::copy::LocalCopy;
+use self::crashes::CrashMarks;
 use self::folder::Folder;
+use self::names::NamePattern;
 use self::options::FileOptions;
 use self::punctuality::Cadence;
 use self::watcher::Watcher;
@@ -45,6 +49,8 @@ const FOLDER_KEY: &str = "folder";
 /// By default, a file may be late by `--every` divided by this: six hours for a nightly file.
 const GRACE_DIVISOR: u32 = 4;
 
+const DEFAULT_NAME: &str = "files";
+
 const EXAMPLES: &str = "\
 Examples:
   kvarter connect files --try monday.csv --district schools
@@ -52,7 +58,7 @@ Examples:
   kvarter connect files --folder s3://town/power --name power --map totalActiveEnergyImport=Forbrug --per-interval
   kvarter import deliveries                                                   list the files that have arrived
 
-The files are read as by `kvarter import readings`, and their devices must be registered. Without --district, they may \
+The files may be compressed with gzip or zip. They are read as by `kvarter import readings`, and their devices must be registered. Without --district, they may \
 be in any district. Unlike imported values, these enter the twins and raise alarms.
 
 A stored file moves to done/, and one that cannot be read to refused/. A file that comes twice counts once. A later \
@@ -65,6 +71,10 @@ pub(crate) struct FilesArguments {
     /// The directory in which the files arrive, or an object store such as s3://BUCKET/PATH
     #[arg(long, value_name = "PLACE")]
     folder: Option<String>,
+    /// Read only the files with such a name, such as 'heat-*.csv'; repeat it for several [default: all but checksums
+    /// and temporary files]
+    #[arg(long, value_name = "PATTERN")]
+    pattern: Vec<NamePattern>,
     /// How often a file with new values is expected; one that is missing raises an alarm
     #[arg(long, value_name = "TIME", default_value = "1d", value_parser = positive_duration)]
     every: Duration,
@@ -89,6 +99,7 @@ pub(crate) struct FilesArguments {
 
 pub(crate) struct Files {
     folder: Folder,
+    patterns: Vec<NamePattern>,
     options: FileOptions,
     /// `None` if files come at no regular times.
     cadence: Option<Cadence>,
@@ -105,6 +116,7 @@ impl FilesArguments {
         let cadence = Cadence { every: self.every, grace: self.grace.unwrap_or(self.every / GRACE_DIVISOR) };
         Ok(Files {
             folder: Folder::open(&place).map_err(at_key(FOLDER_KEY))?,
+            patterns: self.pattern,
             options,
             cadence: if self.irregular { None } else { Some(cadence) },
             delay: self.delay,
@@ -126,9 +138,12 @@ impl FilesArguments {
         let copy = LocalCopy::of(source).with_context(|| format!("{name} cannot be read"))?;
         let outcome = Needs::default().runtime()?.block_on(Box::pin(async {
             let client = Box::pin(connection.connect()).await?;
-            let devices = Box::pin(Devices::list(&client, options.readings.district.clone())).await?;
+            let connector =
+                common.connector(&Description { name: DEFAULT_NAME.to_owned(), ..Description::default() })?;
+            let mut devices = Devices::new(&client, options.readings.district.as_ref(), Some(&connector)).await?;
             let now = time::city_now(&client).await?;
-            let report = match delivery::read(&copy, &options.readings, &devices, &now) {
+            let read = |devices: &Devices| delivery::read(&copy, &options.readings, devices, &now);
+            let report = match Box::pin(devices.read_with(&client, read)).await {
                 Ok(delivered) => Box::pin(delivered.dry_run(&client, &devices)).await?,
                 Err(reason) => bail!("{}", copy.named(&format!("{reason:#}"), &name)),
             };
@@ -154,8 +169,8 @@ impl Connector for Files {
         // A device's expected delay allows for a day between two files. Rarer files need that much more.
         let beyond_a_day = self.cadence.as_ref().map_or(Duration::ZERO, |cadence| cadence.every.saturating_sub(DAY));
         Description {
-            name: "files".to_owned(),
-            protocol: "files",
+            name: DEFAULT_NAME.to_owned(),
+            protocol: FILES_PROTOCOL,
             source: self.folder.to_string(),
             has_districts: self.options.readings.district.is_none(),
             has_no_senders: true,
@@ -179,7 +194,7 @@ impl Connector for Files {
     }
 
     async fn inspect(self, _cluster: Option<(Client, DeviceName)>) -> Inspection {
-        Box::pin(inspection::run(&self.folder, self.options.readings.encoding)).await
+        Box::pin(inspection::run(&self.folder, &self.patterns, self.options.readings.encoding)).await
     }
 
     fn recorded(&self, _recording: &[u8]) -> anyhow::Result<Vec<Message>> {
@@ -188,11 +203,14 @@ impl Connector for Files {
 
     async fn run(self, mut kit: Kit<'_>) -> anyhow::Result<()> {
         kit.orders.close();
+        let crash_marks = CrashMarks::new(&self.folder, kit.directory, kit.lease);
         // A stop may interrupt any step, since the next start continues as after a crash.
         let watching = Box::pin(async {
-            let watcher = Box::pin(Watcher::start(&self, kit.directory, kit.lease)).await?;
+            let watcher = Box::pin(Watcher::start(&self, kit.directory, kit.lease, &crash_marks)).await?;
             match Box::pin(watcher.run()).await {}
         });
-        kit.stop.run_until_cancelled(watching).await.unwrap_or(anyhow::Ok(()))
+        let ended = kit.stop.run_until_cancelled(watching).await.unwrap_or(anyhow::Ok(()));
+        Box::pin(crash_marks.withdraw()).await;
+        ended
     }
 }

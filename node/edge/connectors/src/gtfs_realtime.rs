@@ -187,7 +187,8 @@ impl Connector for GtfsRealtime {
         for (name, twin) in through_outages(|| client.twins_following(&names)).await? {
             if let Some(device) = &twin.device {
                 let bound_id = naming.bindings.sender_id(&name).map(str::to_owned);
-                let id = bound_id.unwrap_or_else(|| naming.stored_address(&name, device).id);
+                let id = bound_id
+                    .unwrap_or_else(|| naming.stored_address(&name, device, naming.exchanged_id(&twin).as_deref()).id);
                 self.lines.resume(&id, &twin);
                 self.fleet.resume(id, &twin);
             }

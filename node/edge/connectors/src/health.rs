@@ -18,6 +18,8 @@ use kvarter_records::{Record, named_values, set, set_time};
 use serde_json::json;
 use tokio::time::{Instant, sleep};
 
+use crate::poll::restored_position;
+
 /// The device kind of a connector's own twin.
 pub(crate) const KIND: &str = "connector";
 
@@ -78,6 +80,8 @@ struct State {
     delivery: Option<(Delivery, String)>,
     /// The time up to which a polled API's values are stored. `None` for other sources.
     polled_until: Option<Timestamp>,
+    /// How often the cluster was restored from a backup while the connector ran.
+    restores: u32,
     warned_of: BTreeSet<String>,
     /// Number of log lines since the last report, including the suppressed ones.
     lines: usize,
@@ -174,6 +178,11 @@ impl Health {
         self.show(error);
     }
 
+    /// Records that this server reaches the source, and keeps the error.
+    pub(crate) fn reach_source(&self) {
+        self.work.succeed();
+    }
+
     /// Sets the error on the twin, and logs it if it has changed. An error that lasts for two minutes raises an alarm.
     fn show(&self, error: impl Display) {
         let error = printable(&error.to_string(), TEXT_BYTES);
@@ -192,12 +201,18 @@ impl Health {
     }
 
     /// The time up to which the values of a polled API are stored, by this run or by an earlier one on any server.
-    pub(crate) fn polled_until(&self) -> Option<Timestamp> {
-        self.state().polled_until
+    /// Also returns the number of restores, each of which moves that time back.
+    pub(crate) fn polled_until(&self) -> (Option<Timestamp>, u32) {
+        let state = self.state();
+        (state.polled_until, state.restores)
     }
 
-    pub(crate) fn set_polled_until(&self, time: Timestamp) {
-        self.state().polled_until = Some(time);
+    /// Does nothing if the poll has not yet noticed all `restores`, since its values may then be lost.
+    pub(crate) fn set_polled_until(&self, time: Timestamp, restores: u32) {
+        let mut state = self.state();
+        if state.restores == restores {
+            state.polled_until = Some(time);
+        }
     }
 
     pub(crate) fn count_accepted(&self) {
@@ -308,10 +323,25 @@ impl Health {
             match self.report_until(is_restored, gateway).await {
                 Err(error) if !is_restored() => return Err(error),
                 // The cluster was restored from a backup that may predate the twin, so register and attach it again.
-                Ok(()) | Err(_) => self.attach(client, gateway).await?,
+                Ok(()) | Err(_) => Box::pin(self.follow_restore(client, gateway)).await?,
             }
             log("the town was restored from a backup; the connector goes on");
         }
+    }
+
+    async fn follow_restore(&self, client: &Client, gateway: &Gateway) -> anyhow::Result<()> {
+        let has_position = self.state().polled_until.is_some();
+        // The gateway may not know yet that the restored cluster lacks the name under which it has attached the twin.
+        gateway.remove(&self.name);
+        self.attach(client, gateway).await?;
+        let mut restored = None;
+        if has_position {
+            restored = through_outages(|| restored_position(client, &self.name)).await?;
+        }
+        let mut state = self.state();
+        state.polled_until = state.polled_until.into_iter().chain(restored).min();
+        state.restores += 1;
+        Ok(())
     }
 
     async fn report_until(&self, is_over: impl Fn() -> bool, gateway: &Gateway) -> anyhow::Result<()> {

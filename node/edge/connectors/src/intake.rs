@@ -15,9 +15,9 @@ use tokio::time::{Instant, timeout};
 
 use self::reported::{Reported, Round, settle_all};
 use crate::bindings::watch::BoundTwin;
-use crate::directory::Directory;
+use crate::directory::{Directory, ExchangeWatch};
 use crate::naming::Naming;
-use crate::observation::{Message, Observation, Refusal, listed};
+use crate::observation::{Dating, Message, Observation, Refusal, listed};
 use crate::revisions::Revisions;
 
 /// Maximum total size of the messages that have arrived but are not committed yet. At the limit, the connector waits or
@@ -144,28 +144,18 @@ async fn report_all(
     let mut round = Vec::new();
     let mut number = 0;
     let mut upkeep = BindingUpkeep { listings, claimed_at: Instant::now(), attempts: 1 };
+    let mut exchanges = ExchangeWatch::new();
     while timeout(ROUND_PAUSE, submissions.recv_many(&mut round, ROUND_MESSAGES)).await != Ok(0) {
         Box::pin(upkeep.run(directory, &mut naming)).await?;
-        let has_unknown = has_unknown_sender(&round, &naming, directory);
-        if naming.refresh(directory.client, has_unknown).await? {
-            Box::pin(directory.follow_exchanges(&mut naming)).await?;
-            directory.health.retain_senders(|id| !naming.has_device_with(id));
-        }
+        Box::pin(exchanges.check(directory, &mut naming)).await?;
         if round.is_empty() {
             continue;
         }
-        let mut named: Vec<_> = round.iter_mut().map(|it| name_all(&mut it.message, &naming, directory)).collect();
-        let seen = named.iter().flatten().flatten().map(|(name, observation)| (name, observation));
-        Box::pin(directory.prepare(&seen.collect::<Vec<_>>(), &mut naming)).await?;
-        // A new sender may just have been bound to a device in another district.
-        for (name, observation) in named.iter_mut().flatten().flatten().filter(|(name, _)| !directory.is_member(name)) {
-            use_known_dev_eui(observation, &naming, directory);
-            if let Some(bound) = naming.bindings.device_of(&naming.sender_of(observation)) {
-                name.clone_from(bound);
-            }
-        }
-        let seen = named.iter().flatten().flatten().map(|(name, observation)| (name, observation));
-        let revisions = Box::pin(Revisions::find(&seen.collect::<Vec<_>>(), directory)).await;
+        Box::pin(look_up(&round, directory, &mut naming)).await?;
+        let named: Vec<_> = round.iter_mut().map(|it| name_all(&mut it.message, &naming, directory)).collect();
+        let seen = Vec::from_iter(named.iter().flatten().flatten().map(|(name, observation)| (name, observation)));
+        Box::pin(directory.prepare(&seen, &mut naming)).await?;
+        let revisions = Box::pin(Revisions::find(&seen, directory)).await;
         let context = Round { directory, naming: &naming, revisions };
         for (Submission { message, arrived, receipt, permit, traceparent }, observations) in round.drain(..).zip(named)
         {
@@ -208,7 +198,9 @@ impl BindingUpkeep {
     async fn run(&mut self, directory: &Directory<'_>, naming: &mut Naming) -> Result<(), ApiError> {
         if let Ok(twins) = self.listings.try_recv() {
             directory.follow_listing(twins, naming).await?;
-            directory.health.retain_senders(|id| !naming.has_device_with(id));
+            directory.health.retain_senders(|id| {
+                !naming.bindings.is_given(&naming.sender(id, naming.district.as_deref().unwrap_or_default()))
+            });
             self.attempts = 1;
         } else if self.claimed_at.elapsed() >= CLAIM_PAUSES.longest(self.attempts) {
             let contested = directory.bind_unbound(naming).await?;
@@ -228,14 +220,12 @@ impl BindingUpkeep {
     }
 }
 
-fn has_unknown_sender(round: &[Submission], naming: &Naming, directory: &Directory<'_>) -> bool {
-    let is_unknown = |observation: &Observation| {
-        let by_dev_eui = naming.by_known_dev_eui(observation, |name| directory.is_member(name));
-        let observation = by_dev_eui.as_ref().unwrap_or(observation);
-        !naming.name(observation).is_ok_and(|name| directory.is_member(&name))
-            && !naming.senders.is_settled(&observation.address.id)
-    };
-    naming.has_sensor_ids && round.iter().flat_map(|it| &it.message.observations).flatten().any(is_unknown)
+/// Asks the cluster about the round's senders that are not bound to attached devices.
+async fn look_up(round: &[Submission], directory: &Directory<'_>, naming: &mut Naming) -> Result<(), ApiError> {
+    directory.follow_restore(naming).await?;
+    let observations = round.iter().flat_map(|it| &it.message.observations).flatten();
+    let outdated = naming.look_up(directory.client, observations, &|names| directory.member_name(names)).await?;
+    directory.reread(&outdated, naming).await.map(drop)
 }
 
 fn name_all(
@@ -244,43 +234,22 @@ fn name_all(
     directory: &Directory<'_>,
 ) -> Vec<Result<(DeviceName, Observation), Refusal>> {
     let named = |mut observation: Observation| {
-        use_known_dev_eui(&mut observation, naming, directory);
-        let name = naming.name(&observation).map(|found| keep_served_twin(found, &observation, naming, directory));
-        if name.is_err() {
-            note_sender(&observation, naming, directory);
+        let named = naming.name(&mut observation, &|names| directory.member_name(names));
+        let name = named.inspect_err(|_| note_sender(&observation, naming, directory))?;
+        // Orders go on to the present address.
+        if observation.dating == Dating::EarlierSender
+            && let Some(contact) = directory.contact(&name)
+        {
+            observation.address = contact.address;
         }
-        name.map(|name| (name, observation))
+        Ok((name, observation))
     };
     message.observations.drain(..).map(|observation| observation.and_then(named)).collect()
 }
 
-fn use_known_dev_eui(observation: &mut Observation, naming: &Naming, directory: &Directory<'_>) {
-    if let Some(by_dev_eui) = naming.by_known_dev_eui(observation, |name| directory.is_member(name)) {
-        *observation = by_dev_eui;
-    }
-}
-
-/// Chooses between two twins of one sender: the twin that was `found` by its `dev_eui` label, and a twin that is named
-/// after the sender's id. The latter wins if the connector already serves it, because it has the history and the
-/// desired values.
-fn keep_served_twin(
-    found: DeviceName,
-    observation: &Observation,
-    naming: &Naming,
-    directory: &Directory<'_>,
-) -> DeviceName {
-    let Some(own) = naming.own_name(observation, &found).filter(|own| directory.is_member(own)) else { return found };
-    let notice = format!("{} gets the readings of {} until it is retired", own.short(), found.short());
-    directory.health.keep_notice("duplicates", &notice);
-    own
-}
-
 /// Adds a sender without a twin to the list of unknown senders, so that an operator can assign it to a device.
 fn note_sender(observation: &Observation, naming: &Naming, directory: &Directory<'_>) {
-    // The page finds a listed device by its DevEUI, and offers to bind it.
-    let listed_eui = observation.dev_eui.as_ref().filter(|digits| naming.listed_euis.contains(*digits));
-    let id = listed_eui.unwrap_or(&observation.address.id);
-    if naming.has_sensor_ids && !naming.has_device_with(id) {
+    if let Some(id) = naming.unassigned_id(observation) {
         directory.health.list_sender(id);
     }
 }

@@ -45,15 +45,15 @@ mod part;
 mod plant;
 mod points;
 mod poll;
+mod predecessors;
 mod promises;
 mod provider;
 mod revisions;
-mod senders;
+mod routes;
 mod sort;
 #[cfg(test)]
 mod test_harness;
 mod trace;
-mod unbound;
 mod values;
 
 use std::io::Write as _;

@@ -6,8 +6,7 @@ use kvarter_api::v1::{Device, KindClass, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, DistrictName, TwinSelection};
 use kvarter_conventions::{DRILL_LABEL, is_in_drill_district};
 use kvarter_kit::{or_empty, through_outages};
-
-use crate::unbound::moves;
+use kvarter_records::lookup::moves;
 
 /// Lists the devices of a district, or of the whole city, that pass `filter`, each with what `keep` extracts from its
 /// twin.

@@ -3,8 +3,10 @@
 //!
 //! A format is a built-in mapping file, and a user's file overrides parts of one. `file.rs` defines the keys,
 //! `check.rs` validates them against the kinds, `idle.rs` finds keys that have no effect, and `origin.rs` finds the
-//! line of a wrong key. `up.rs` converts messages from devices, and `down.rs` builds messages to devices.
+//! line of a wrong key. `up.rs` converts messages from devices, `answer.rs` converts the answers of web APIs, and
+//! `down.rs` builds messages to devices.
 
+mod answer;
 mod check;
 mod down;
 mod file;
@@ -28,6 +30,7 @@ use kvarter_kit::text_file;
 use serde::Deserialize;
 use serde::de::IgnoredAny;
 
+pub(crate) use self::answer::Untimed;
 pub(crate) use self::down::{DownRules, Downlink, Timing};
 use self::file::File;
 pub(crate) use self::idle::Transport;

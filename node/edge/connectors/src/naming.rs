@@ -1,26 +1,25 @@
-//! Maps a source's device id to the name of a twin, and builds the registration of a new device.
+//! Maps the address of a sender to the name of a twin, and builds the registration of a new device.
 //!
-//! A sender that has a binding belongs to that twin. For any other, the twin is found by its sensor's id or else by its
-//! name, and is then bound. A sender that has a DevEUI beside its id goes by that DevEUI if a listed device has it.
+//! The connector guesses nothing. Its [`Bindings`] have the senders of its own devices, and need no cluster. For any
+//! other sender it asks the cluster, and keeps the [`answers`] for a few seconds.
 
-use std::collections::{BTreeMap, HashSet};
-use std::hash::Hasher as _;
+mod answers;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use kvarter_api::v1::{Device, Kind, KindClass, Point, Twin};
-use kvarter_api::{ApiError, Client, DeviceName};
-use kvarter_conventions::{ID_LABEL, NAME_PART_BYTES_MAX, last_part, name_part, short};
-use kvarter_kit::printable;
+use kvarter_api::v1::{AddressPeriod, AddressSource, Device, Kind, KindClass, Point, Twin};
+use kvarter_api::{ADDRESS_BYTES_MAX, ApiError, Client, DeviceName};
+use kvarter_conventions::{ID_LABEL, last_part, short};
+use kvarter_kit::{printable, time};
 use kvarter_records::kinds::connector::text;
+use kvarter_records::lookup::{self, CONNECTOR_LABEL, moves};
 
+use self::answers::Answers;
 use crate::bindings::{Bindings, Owner};
 use crate::connector::{Description, Kinds, kind_named};
 use crate::health;
-use crate::observation::{Address, Observation, Refusal, quoted, shortened};
-use crate::senders::Senders;
-
-/// The label with the name of the connector that registered a device.
-pub(crate) const CONNECTOR_LABEL: &str = "connector";
+use crate::observation::{Address, Dating, Observation, Refusal, shortened};
 
 const LABEL_BYTES_MAX: usize = 64;
 pub(crate) const TITLE_BYTES_MAX: usize = 128;
@@ -35,10 +34,8 @@ pub(crate) struct Template {
 
 pub(crate) struct Naming {
     pub(crate) district: Option<String>,
-    /// Whether messages can name a district other than `district`.
-    has_districts: bool,
-    /// Whether two senders in different districts can have the same id.
-    pub(crate) has_local_ids: bool,
+    /// What the cluster needs to know to look an address up.
+    pub(crate) source: AddressSource,
     /// Whether the devices have no sender's id, since the connector polls them at addresses from their properties or at
     /// their tags, or polls a folder for their files.
     pub(crate) is_polled: bool,
@@ -46,15 +43,14 @@ pub(crate) struct Naming {
     pub(crate) tag_label: Option<&'static str>,
     /// See [`Description::levels`].
     pub(crate) levels: Vec<String>,
-    /// Whether messages identify physical sensors, so that the connector must track which device has which sensor.
-    pub(crate) has_sensor_ids: bool,
-    pub(crate) senders: Senders,
     pub(crate) bindings: Bindings,
-    /// The EUIs of senders for which a search of the whole city has found a device.
-    pub(crate) listed_euis: HashSet<String>,
+    pub(crate) answers: Answers,
     kinds: Kinds,
     template: Template,
 }
+
+/// Returns the name under which the connector serves the device with these names, if it does.
+type Members<'a> = dyn Fn(&[DeviceName]) -> Option<DeviceName> + 'a;
 
 impl Naming {
     pub(crate) fn new(
@@ -65,92 +61,127 @@ impl Naming {
         kinds: Kinds,
         template: Template,
     ) -> Self {
+        let source = AddressSource {
+            connector: owner.connector.to_string(),
+            district: district.clone().filter(|_| !description.has_districts).unwrap_or_default(),
+            has_local_ids: id_label.is_none() && (description.has_districts || !description.also_in.is_empty()),
+            has_sensor_ids: id_label.is_some() || description.has_sensor_ids,
+            id_label: id_label.unwrap_or_default(),
+            ..AddressSource::default()
+        };
         Self {
             district,
-            has_districts: description.has_districts,
-            has_local_ids: id_label.is_none() && (description.has_districts || !description.also_in.is_empty()),
+            source,
             is_polled: description.has_no_senders || !description.served_kinds.is_empty(),
             tag_label: description.address_label,
             levels: description.levels.clone(),
-            has_sensor_ids: id_label.is_some() || description.has_sensor_ids,
-            senders: Senders::new(id_label),
             bindings: Bindings::new(owner),
-            listed_euis: HashSet::new(),
+            answers: Answers::default(),
             kinds,
             template,
         }
     }
 
-    /// Updates which device has which sensor, and returns whether anything changed. `has_unknown` means that a message
-    /// has come from a sender without a twin.
-    pub(crate) async fn refresh(&mut self, client: &Client, has_unknown: bool) -> Result<bool, ApiError> {
-        if !self.has_sensor_ids {
-            return Ok(false);
+    /// Asks the cluster about the senders that are not those of `members`. Returns the members that the cluster has
+    /// named although their bindings here have other addresses.
+    pub(crate) async fn look_up<'a>(
+        &mut self,
+        client: &Client,
+        observations: impl Iterator<Item = &'a Observation>,
+        members: &Members<'_>,
+    ) -> Result<Vec<DeviceName>, ApiError> {
+        let mut unknown = Vec::new();
+        for observation in observations.filter(|_| !self.is_polled) {
+            let bound = self.bound_device(observation).map(|(name, _)| name.clone());
+            match bound {
+                // The device may have been retired, and its address given to another one.
+                Some(name) if members(std::slice::from_ref(&name)).is_none() => self.bindings.remove(&name),
+                Some(name) if self.bindings.had_address(&name, observation.time) => continue,
+                _ => {}
+            }
+            let address = self.source_address(observation);
+            if address.id.len().max(address.district.len()) <= ADDRESS_BYTES_MAX {
+                unknown.push(address);
+            }
         }
-        let district = self.only_district().map(str::to_owned);
-        Box::pin(self.senders.refresh(client, district.as_deref(), has_unknown)).await
+        let found = self.answers.renew(client, &self.source, unknown).await?;
+        let members = found.iter().filter_map(|twin| members(&Vec::from_iter(twin.names())));
+        Ok(members.filter(|name| self.bindings.contains(name)).collect())
     }
 
-    /// The name of the observation's device, which need not be registered.
-    pub(crate) fn name(&self, observation: &Observation) -> Result<DeviceName, Refusal> {
-        if let Some(bound) = self.bindings.device_of(&self.sender_of(observation)) {
-            return Ok(bound.clone());
+    /// Returns the device of an observation, which need not be registered, and sets the observation's `dating`. Call
+    /// [`Self::look_up`] first. If the device is known by the sender's DevEUI, the observation is changed
+    /// [to go by that](Observation::by_dev_eui).
+    pub(crate) fn name(&self, observation: &mut Observation, members: &Members<'_>) -> Result<DeviceName, Refusal> {
+        if self.is_polled {
+            return lookup::name_in(&self.source_address(observation).district, &observation.address.id);
         }
-        let name = self.unbound_name(observation)?;
-        match self.bindings.sender_id(&name) {
-            Some(other) => Err(text::bound_to_address(name.short(), shortened(other))),
-            None => Ok(name),
-        }
-    }
-
-    /// Returns the observation [by its DevEUI](Observation::by_dev_eui) if a device is known to have that, or to have
-    /// had it. A twin that has the sender's own id takes precedence if it is bound, labelled with that id, or
-    /// `is_served`, because it has the history and the desired values.
-    pub(crate) fn by_known_dev_eui(
-        &self,
-        observation: &Observation,
-        is_served: impl Fn(&DeviceName) -> bool,
-    ) -> Option<Observation> {
-        let dev_eui = observation.dev_eui.as_deref()?;
-        let is_bound = |observation: &Observation| self.bindings.device_of(&self.sender_of(observation)).is_some();
-        let own = self.name(observation).ok();
-        let has_precedence =
-            |own: &DeviceName| is_bound(observation) || is_served(own) || self.by_sensor(observation) == Ok(Some(own));
-        if own.as_ref().is_some_and(has_precedence) {
-            return None;
-        }
-        let other = observation.by_dev_eui()?;
-        let is_labelled = match self.by_sensor(&other) {
-            Ok(found) => found.is_some() && found != own.as_ref(),
-            Err(_former_or_shared) => true,
+        let bound =
+            self.bound_device(observation).filter(|(name, _)| self.bindings.had_address(name, observation.time));
+        let (name, is_by_dev_eui) = match bound {
+            Some((name, is_by_dev_eui)) => (name.clone(), is_by_dev_eui),
+            None => self.answered_device(observation, members)?,
         };
-        (is_labelled || is_bound(&other) || self.bindings.former_device_of(dev_eui).is_some()).then_some(other)
-    }
-
-    fn unbound_name(&self, observation: &Observation) -> Result<DeviceName, Refusal> {
-        let id = &observation.address.id;
-        match (self.by_sensor(observation)?, &self.senders.label) {
-            (Some(name), _) => Ok(name.clone()),
-            (None, Some(label)) => Err(text::not_labelled(shortened(id), label)),
-            (None, None) => match self.bindings.former_device_of(id) {
-                Some(device) => Err(text::former_sensor(shortened(id), device.short())),
-                None => name_in(observation.district.as_ref().or(self.district.as_ref()), id),
-            },
+        if is_by_dev_eui && let Some(by_dev_eui) = observation.by_dev_eui() {
+            *observation = by_dev_eui;
+        }
+        // An answer may be a few seconds old, and orders must not follow it to an address that the device has left.
+        let is_bound_sender = || self.bindings.device_of(&self.sender_of(observation)) == Some(&name);
+        match self.bindings.sender_id(&name) {
+            Some(other) if observation.dating != Dating::EarlierSender && !is_bound_sender() => {
+                Err(text::bound_to_address(name.short(), shortened(other)))
+            }
+            _ => Ok(name),
         }
     }
 
-    /// Returns the device whose sensor sent the observation, if known. Fails if the sender is a sensor that has been
-    /// replaced.
-    pub(crate) fn by_sensor(&self, observation: &Observation) -> Result<Option<&DeviceName>, Refusal> {
-        let district = observation.district.as_deref().map(name_part);
-        self.senders.find(&observation.address.id, district.as_deref().or(self.only_district()))
+    /// Returns the device that is bound to the observation's sender, and whether that is by its DevEUI.
+    fn bound_device(&self, observation: &Observation) -> Option<(&DeviceName, bool)> {
+        let by_dev_eui = || self.bindings.device_of(&self.sender(observation.dev_eui.as_ref()?, ""));
+        let by_id = self.bindings.device_of(&self.sender_of(observation));
+        by_id.map(|name| (name, false)).or_else(|| Some((by_dev_eui()?, true)))
     }
 
-    /// Returns whether any device has, or used to have, the sensor with this id.
-    pub(crate) fn has_device_with(&self, id: &str) -> bool {
-        let observation =
-            Observation { address: Address { id: id.to_owned(), parts: Vec::new() }, ..Observation::default() };
-        self.senders.find(id, None) != Ok(None) || self.bindings.is_given(&self.sender_of(&observation))
+    fn answered_device(
+        &self,
+        observation: &mut Observation,
+        members: &Members<'_>,
+    ) -> Result<(DeviceName, bool), Refusal> {
+        let too_long = || format!("an id has at most {ADDRESS_BYTES_MAX} bytes");
+        let period = self.answer(observation).ok_or_else(too_long)?;
+        let name: DeviceName = period.name.parse().map_err(|_empty| printable(&period.refusal, usize::MAX))?;
+        let Some(twin) = &period.twin else { return Ok((name, false)) };
+        let member = members(&Vec::from_iter(twin.names()));
+        let present = self.answers.period(&self.source_address(observation), None);
+        if present.is_some_and(|present| present.name != period.name) {
+            observation.dating = Dating::EarlierSender;
+            let former = || text::former_sensor(shortened(&observation.address.id), name.short());
+            return Ok((member.ok_or_else(former)?, period.is_by_dev_eui));
+        }
+        let exchanged_at = twin.sensor.as_ref().and_then(|sensor| sensor.exchange_time).map(time::from_message);
+        if observation.time.is_some() && observation.time < exchanged_at {
+            observation.dating = Dating::BeforeExchange;
+        }
+        Ok((member.filter(|member| self.bindings.contains(member)).unwrap_or(name), period.is_by_dev_eui))
+    }
+
+    /// What the cluster has said about the observation's sender at the observation's time.
+    fn answer(&self, observation: &Observation) -> Option<&AddressPeriod> {
+        self.answers.period(&self.source_address(observation), observation.time)
+    }
+
+    /// Returns the id by which a person can give the observation's sender to a device, unless a device has or had it.
+    pub(crate) fn unassigned_id<'a>(&self, observation: &'a Observation) -> Option<&'a str> {
+        let answer = self.answer(observation);
+        let is_assigned =
+            answer.is_some_and(|it| it.is_assigned) || self.bindings.is_given(&self.sender_of(observation));
+        let dev_eui = observation.dev_eui.as_ref().filter(|_| answer.is_some_and(|it| it.is_by_dev_eui));
+        (self.source.has_sensor_ids && !is_assigned).then(|| dev_eui.unwrap_or(&observation.address.id).as_str())
+    }
+
+    /// Returns the form in which the source's ids are compared.
+    pub(crate) fn key(&self, id: &str) -> String {
+        lookup::address_key(&self.source, id)
     }
 
     /// The registration of a device that is seen for the first time, with its kind.
@@ -162,8 +193,8 @@ impl Naming {
         if !self.template.registers {
             return Err(text::registers_none(name.short()));
         }
-        // The name may come from the binding of a device that has been retired since.
-        if self.unbound_name(observation).as_ref() != Ok(name) {
+        // The device that had this sender has just been retired.
+        if !self.answer(observation).is_some_and(|answer| answer.twin.is_none() && answer.name == name.as_str()) {
             return Err(text::retired(name.short()));
         }
         let kind = observation.kind.as_ref().ok_or_else(|| text::without_kind(name.short()))?;
@@ -189,7 +220,7 @@ impl Naming {
     }
 
     pub(crate) fn only_district(&self) -> Option<&str> {
-        self.district.as_deref().filter(|_| !self.has_districts)
+        Some(self.source.district.as_str()).filter(|district| !district.is_empty())
     }
 
     /// Returns why the sender of `observation` must not report for the registered device `name`, if there is a reason.
@@ -202,13 +233,24 @@ impl Naming {
         refusal.or_else(|| self.kind_refusal(device))
     }
 
+    /// Returns why this connector must not attach an unbound device, if there is a reason. The device's orders would go to
+    /// the gateway that attached it last.
+    fn unbound_refusal(&self, name: &DeviceName, twin: &Twin) -> Option<Refusal> {
+        if let Some(refusal) = moves::attach_refusal(name, twin) {
+            return Some(refusal);
+        }
+        let device = twin.device.as_ref()?;
+        let other = device.labels.get(CONNECTOR_LABEL).filter(|other| *other != self.connector())?;
+        twin.is_connected().then(|| text::served_by_other(short(&device.name), other))
+    }
+
     pub(crate) fn kind_refusal(&self, Device { name, kind, .. }: &Device) -> Option<Refusal> {
         let refusal = || format!("{} is a {kind}, which was no kind of device when the connector started", short(name));
         (!self.kinds.contains_key(kind)).then(refusal)
     }
 
     pub(crate) fn is_by_name(&self) -> bool {
-        self.senders.label.is_none()
+        self.source.id_label.is_empty()
     }
 
     pub(crate) fn kinds(&self) -> &Kinds {
@@ -216,7 +258,7 @@ impl Naming {
     }
 
     pub(crate) fn connector(&self) -> &str {
-        self.template.labels.get(CONNECTOR_LABEL).map_or("", String::as_str)
+        last_part(&self.source.connector)
     }
 }
 
@@ -231,46 +273,9 @@ pub(crate) fn is_steerable(kind: &Kind) -> bool {
     !kind.commands.is_empty() || kind.attributes.iter().any(|attribute| attribute.writable && !attribute.property)
 }
 
-pub(crate) fn name_in(district: Option<&String>, id: &str) -> Result<DeviceName, Refusal> {
-    let district = district.ok_or(text::WITHOUT_DISTRICT)?;
-    let mut device = name_part(id);
-    // Long ids, such as URNs, often differ only at the end. So a truncated name gets a hash of the whole id.
-    if id.len() > NAME_PART_BYTES_MAX {
-        let mut hash = fnv::FnvHasher::default();
-        hash.write(id.as_bytes());
-        let suffix = format!("-{:016x}", hash.finish());
-        device.truncate(NAME_PART_BYTES_MAX - suffix.len());
-        device += &suffix;
-    }
-    DeviceName::new(&name_part(district), &device)
-        .map_err(|_malformed| format!("{} in {} cannot be made a device's name", quoted(id), quoted(district)))
-}
-
 #[cfg(test)]
 pub(crate) mod tests {
-    use kvarter_api::v1::DeviceAddress;
-
     use super::*;
-    use crate::senders::label_of;
-
-    fn name(id: &str) -> Result<String, Refusal> {
-        name_in(Some(&"Indre By".to_owned()), id).map(|name| name.short())
-    }
-
-    #[test]
-    fn ids_become_names_as_in_imported_lists() {
-        assert_eq!(name("Køkken/Lampe 1").as_deref(), Ok("indre-by/koekken-lampe-1"));
-        assert!(name("§").unwrap_err().contains("cannot be made a device's name"));
-    }
-
-    #[test]
-    fn the_label_of_ids_is_found_however_its_name_is_written() {
-        let device = Device { labels: [("dev_eui".to_owned(), "24E1".to_owned())].into(), ..Device::default() };
-        assert_eq!(
-            ["deveui", "DevEUI", "eui"].map(|label| label_of(&device, label)),
-            [Some("24E1"), Some("24E1"), None]
-        );
-    }
 
     pub(crate) fn naming(connector: &str, id_label: Option<&str>) -> Naming {
         let labels = [(CONNECTOR_LABEL.to_owned(), connector.to_owned())].into();
@@ -294,36 +299,5 @@ pub(crate) mod tests {
     pub(crate) fn pump(labels: &[(&str, &str)]) -> Device {
         let labels = labels.iter().map(|(name, value)| ((*name).to_owned(), (*value).to_owned())).collect();
         Device { name: DeviceName::in_full("quay/pump-1"), labels, ..Device::default() }
-    }
-
-    #[test]
-    fn a_sender_goes_by_its_dev_eui_only_if_a_device_has_that_and_none_has_its_id() {
-        const DEV_EUI: &str = "24e124713d320001";
-        let observation = Observation {
-            address: Address { id: "lamp-1".to_owned(), parts: Vec::new() },
-            dev_eui: Some(DEV_EUI.to_owned()),
-            district: Some("quay".to_owned()),
-            ..Observation::default()
-        };
-        let bind = |naming: &mut Naming, name: &str, address: &str| {
-            let request = DeviceAddress { address: address.to_owned(), ..DeviceAddress::default() };
-            naming.note_binding(&DeviceName::from_short(name).unwrap(), &request).unwrap();
-        };
-        let mut naming = naming("lamps", None);
-        assert_eq!(naming.by_known_dev_eui(&observation, |_| false), None);
-
-        bind(&mut naming, "park/listed", DEV_EUI);
-        let listed = naming.by_known_dev_eui(&observation, |_| false).unwrap();
-        assert_eq!(naming.name(&listed).unwrap().short(), "park/listed");
-        assert_eq!(naming.by_known_dev_eui(&observation, |name| name.short() == "quay/lamp-1"), None);
-
-        bind(&mut naming, "quay/lamp-1", "lamp-1");
-        assert_eq!(naming.by_known_dev_eui(&observation, |_| false), None);
-    }
-
-    #[test]
-    fn long_ids_that_differ_at_their_end_get_different_names() {
-        let long = "urn:ngsi-ld:NoiseLevelObserved:".repeat(3);
-        assert_ne!(name(&format!("{long}1")).unwrap(), name(&format!("{long}2")).unwrap());
     }
 }

@@ -23,6 +23,9 @@ pub struct OauthArguments {
     /// The scope to ask for
     #[arg(long, value_name = "SCOPE", requires = "oauth_token_url")]
     oauth_scope: Option<String>,
+    /// The audience to ask for, which providers such as Auth0 require
+    #[arg(long, value_name = "AUDIENCE", requires = "oauth_token_url")]
+    oauth_audience: Option<String>,
     /// Send the client's id and secret by HTTP Basic authentication, instead of in the form
     #[arg(long, requires = "oauth_token_url")]
     oauth_basic: bool,
@@ -39,6 +42,7 @@ impl OauthArguments {
             client_id: client_id.clone(),
             secret_file: secret_file.clone(),
             scope: self.oauth_scope.clone().unwrap_or_default(),
+            audience: self.oauth_audience.clone(),
             uses_basic: self.oauth_basic,
         };
         OauthClient::new(credentials, tls::trust(ca, "--ca")?.tls()).map(Some)

@@ -71,10 +71,25 @@ pub(crate) struct Observation {
     pub(crate) fields: Vec<Field>,
     /// Whether the fields are the last known values of a sensor that has since failed.
     pub(crate) is_uncertain: bool,
+    /// Whether the source says that the device is in service now, however old the values are.
+    pub(crate) is_in_service: bool,
     /// Whether the source has one value for each time, so that another value for a stated time replaces the stored one.
     pub(crate) is_revisable: bool,
+    pub(crate) dating: Dating,
     /// What the device's mapping promises. `None` if the observation is no result of a mapping's rules.
     pub(crate) promises: Option<Promises>,
+}
+
+/// How the time of an observation relates to the changes of its device's address.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+pub(crate) enum Dating {
+    #[default]
+    Present,
+    /// The device had the sender then, and has another one now. The values are sent as revisions, which the cluster
+    /// accepts from before an exchange.
+    EarlierSender,
+    /// The device's present sender dates it before the last exchange, so it must not pass for the old sensor's.
+    BeforeExchange,
 }
 
 /// How the source names a device.

@@ -41,8 +41,7 @@ struct Prepared {
     twin: DeviceName,
     naming: Naming,
     watch: BindingWatch,
-    /// The connector's devices, or `None` if the cluster has no bindings.
-    bound: Option<Vec<BoundTwin>>,
+    bound: Vec<BoundTwin>,
 }
 
 impl<C: Connector + 'static> Part for ConnectorPart<C> {
@@ -159,13 +158,12 @@ impl<C: Connector> ConnectorPart<C> {
         let owner =
             Owner { connector: connector.clone(), client: subject, protocol: description.protocol, expected_delay_s };
         let mut naming = self.common.naming(owner, &description, kinds);
-        naming.refresh(client, true).await?;
         let start = async || {
             let mut watch = BindingWatch::new(connector.clone());
-            watch.check(client).await.map(|bound| (watch, bound))
+            watch.check(client).await.map(|bound| (watch, bound.unwrap_or_default()))
         };
         let (watch, bound) = through_outages(start).await?;
-        naming.note_listing(bound.as_deref().unwrap_or_default());
+        naming.note_listing(&bound);
         self.connector.load(client, &naming).await?;
         Ok(Prepared { twin, naming, watch, bound })
     }

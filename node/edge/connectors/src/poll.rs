@@ -1,10 +1,14 @@
 //! `kvarter connect poll`: fetches JSON from a web API at an interval, and reads it with a mapping.
 //!
-//! Start at [`Poll::run`]. Each poll asks [`api`] for all pages of one [`window`] of time. [`rows`] adds each device's
-//! details, puts the rows in order, and leaves out those that the last answer had. The end of the window goes into the
-//! connector's twin only when all rows are committed, so any server can continue from there.
+//! Start at [`Poll::run`]. [`progress`] chooses a [`window`] of time, [`api`] fetches all its pages, and [`page`] reads
+//! each. [`rows`] adds each device's details, puts the rows in order, and leaves out those that the last answer had. The
+//! position in the connector's twin advances only when all earlier rows are committed, so any server can continue from
+//! there.
 
 mod api;
+mod page;
+mod progress;
+mod restore;
 mod rows;
 #[cfg(test)]
 mod tests;
@@ -15,31 +19,32 @@ use std::time::Duration;
 use anyhow::{Context as _, ensure};
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::{Client, ClusterClock};
-use kvarter_conventions::Backoff;
-use kvarter_conventions::time::{DAY, HOUR, SECOND};
+use kvarter_conventions::time::{DAY, HOUR};
 use kvarter_kit::{log, parse_duration, random, through_outages};
 use kvarter_records::kinds::connector::POLLED_UNTIL;
 use tokio::time::{Instant, sleep};
 
-use self::api::{Api, ApiArguments, Page, Pages, PagingDoubt};
-use self::rows::{Details, Row, Seen, fingerprint, in_order, message, refuse_untimed};
+use self::api::{Api, ApiArguments, Pages, PagingDoubt, Walk};
+use self::page::{Page, Reader};
+use self::progress::{Limits, Outcome, Progress};
+pub(crate) use self::restore::restored_position;
+use self::rows::{Details, Row, Seen, fingerprint, in_order, message};
 use self::window::{Window, WindowArguments, Windows};
 use crate::arguments::positive_duration;
 use crate::connector::{Connector, Description, Kinds, Kit};
-use crate::health;
+use crate::health::{self, Health};
 use crate::key_error::{require, suspect};
-use crate::mapping::{Mapping, MappingArguments, Transport};
+use crate::mapping::{Mapping, MappingArguments, Transport, Untimed};
 use crate::naming::Naming;
-use crate::observation::Message;
-use crate::provider::fetch::Failure;
+use crate::observation::{Message, shortened};
+use crate::provider::fetch::{Failure, FailureKind};
 
-/// After repeated failures, the pause between polls grows to at most this multiple of `--every`.
-const BACKOFF_FACTOR: u32 = 3;
 /// Upper limit for the pause that a server can request with `Retry-After`. Quotas often count by the day.
 const RETRY_AFTER_MAX: Duration = DAY;
 /// By default, an API counts as stale after this many polls without a newer value, but not within an hour.
 const STALE_POLLS: u32 = 3;
-/// A longer pause between polls becomes part of the devices' expected delay, so that they do not count as silent.
+/// A longer pause between polls becomes part of the devices' expected delay, so that they do not count as silent. An
+/// answer's `ttl` extends the pause to at most this, which is also the age that GBFS allows for a station's status.
 const PROMPT_PAUSE: Duration = Duration::from_mins(5);
 /// The check for a page 0 costs up to two calls. It is repeated, since a passing failure of the API hides that page.
 const PAGE_CHECK_PAUSE: Duration = HOUR;
@@ -94,12 +99,23 @@ pub(crate) struct Poll {
     api: Option<Api>,
     mapping: Mapping,
     windows: Windows,
-    every: Duration,
+    limits: Limits,
     delay: Duration,
     /// The age of the newest value from which the API counts as stale.
     stale_age: Duration,
     /// Gives the ends of all windows. It is the machine's clock until `load` has reached the cluster.
     clock: ClusterClock,
+}
+
+/// What a running poll remembers of its earlier answers.
+#[derive(Default)]
+struct Memory {
+    details: Details,
+    seen: Seen,
+    /// When a poll with rows last passed the check for a page 0.
+    checked_at: Option<Instant>,
+    /// The API has served all pages before this index, so its limit on pages is not among them.
+    depth_max: usize,
 }
 
 impl PollArguments {
@@ -109,10 +125,10 @@ impl PollArguments {
         require(!is_idle, "window_format", "--window-format needs {since} in the address")?;
         let stale_after = self.stale_after.unwrap_or(self.every.saturating_mul(STALE_POLLS).max(HOUR));
         Ok(Poll {
+            limits: self.window.limits(api.as_ref().map_or("", Api::address), self.every, self.delay),
             api,
             mapping: self.mapping.load(None)?,
-            windows: self.window.windows(self.delay)?,
-            every: self.every,
+            windows: self.window.windows()?,
             delay: self.delay,
             stale_age: stale_after.saturating_add(self.delay),
             clock: ClusterClock::default(),
@@ -123,11 +139,11 @@ impl PollArguments {
 impl Connector for Poll {
     fn describe(&self) -> Description {
         let origin = self.api.as_ref().map_or_else(|| "a file".to_owned(), Api::origin);
-        let is_late = !self.delay.is_zero() || self.every > PROMPT_PAUSE;
+        let is_late = !self.delay.is_zero() || self.limits.every > PROMPT_PAUSE;
         Description {
             source: format!("JSON from {origin}"),
             has_availability: false,
-            expected_delay: is_late.then(|| self.delay.saturating_add(self.every)),
+            expected_delay: is_late.then(|| self.delay.saturating_add(self.limits.every)),
             ..self.mapping.describe("poll")
         }
     }
@@ -140,8 +156,9 @@ impl Connector for Poll {
 
     async fn probe(&self) -> anyhow::Result<()> {
         let now = self.now();
-        let address = self.windows.fill(self.api().address(), &self.windows.after(now, now));
-        let probed = Box::pin(self.api().probe(&address, &self.mapping, now)).await;
+        let window = Progress::new(self.limits, Some(now), now).next(now);
+        let address = self.windows.fill(self.api().address(), window);
+        let probed = Box::pin(self.api().probe(&address, self.reader(now))).await;
         Ok(probed.map_err(|failure| suspect(failure.suspected_keys, failure.reason))?)
     }
 
@@ -157,44 +174,56 @@ impl Connector for Poll {
     }
 
     fn recorded(&self, recording: &[u8]) -> anyhow::Result<Vec<Message>> {
-        let page = Page::read(recording, &self.mapping, self.now()).map_err(anyhow::Error::msg)?;
+        let page = Page::read(recording, self.reader(self.now()), shortened);
+        let page = page.map_err(|failure| anyhow::Error::msg(failure.reason))?;
         Ok(in_order(page.rows, &self.mapping).into_iter().map(message).collect())
     }
 
     async fn run(self, mut kit: Kit<'_>) -> anyhow::Result<()> {
         kit.orders.close();
         let started = self.now();
-        let mut details = Details::default();
-        let mut seen = Seen::default();
-        let mut failures = 0;
-        let mut checked_at = None;
+        let mut memory = Memory::default();
+        let (position, mut restores) = kit.health.polled_until();
+        let mut progress = Progress::new(self.limits, position, started);
         loop {
+            let (position, restores_now) = kit.health.polled_until();
+            if restores_now != restores {
+                restores = restores_now;
+                progress = Progress::new(self.limits, position, self.now());
+                memory.seen = Seen::default();
+            }
+            let window = progress.next(self.now());
+            // The first position is stored too, so that an outage before the first success is caught up.
+            self.report_position(&mut progress, restores, &kit.health);
+            let Some(fetched) = Box::pin(self.fetch_and_store(window, &mut memory, &kit)).await? else { return Ok(()) };
+            let skipped = progress.skipped;
             let now = self.now();
-            let window = self.next_window(now, &kit);
-            let fetching = Box::pin(self.fetch_and_check(&window, &mut details, &mut checked_at));
-            let Some(fetched) = kit.stop.run_until_cancelled(fetching).await else { return Ok(()) };
-            let pause = match fetched {
-                Ok(Pages { rows, doubt, .. }) => {
-                    failures = 0;
-                    store(seen.new_rows(rows, now), &mut seen, &kit).await?;
-                    self.conclude(&window, doubt, seen.newest().unwrap_or(started), now, &kit)
-                }
-                Err(failure) => {
-                    failures += 1;
-                    // Another server would get the same answer, and would not know of a `Retry-After`.
-                    if failure.is_answered {
-                        kit.health.fail_at_source(&failure.reason);
-                    } else {
-                        kit.health.fail(&failure.reason);
-                    }
-                    self.pause_after(&failure, failures)
-                }
-            };
-            if kit.stop.run_until_cancelled(sleep(pause)).await.is_none() {
+            let pause = progress.record(window, self.outcome(&fetched), now, random());
+            if let Some(Window { since, until }) = progress.skipped.filter(|last| Some(*last) != skipped) {
+                let reason = format!("skipped up to {until:.0}, since the API finds no rows for it");
+                kit.health.keep_refusal(&format!("the period from {since:.0}"), &reason);
+            }
+            self.report_position(&mut progress, restores, &kit.health);
+            let staleness = self.staleness(memory.seen.newest().unwrap_or(started), now);
+            let is_quiet = kit.stop.run_until_cancelled(Box::pin(self.is_quiet(window, &fetched, &progress))).await;
+            match (is_quiet, staleness) {
+                (None, _) => return Ok(()),
+                (Some(true), None) => kit.health.succeed(),
+                (Some(true), Some(problem)) => kit.health.fail_at_source(problem),
+                (Some(false), staleness) => report_status(&fetched, &progress, staleness, &kit.health),
+            }
+            if kit.stop.run_until_cancelled(sleep(self.adjusted_pause(pause, &fetched))).await.is_none() {
                 return Ok(());
             }
         }
     }
+}
+
+/// What remains of a window's pages once their rows are stored.
+struct Stored {
+    has_rows: bool,
+    doubt: Option<PagingDoubt>,
+    ttl: Option<Duration>,
 }
 
 impl Poll {
@@ -202,8 +231,8 @@ impl Poll {
     /// and a summary of its pages.
     pub(crate) async fn live_messages(&self) -> anyhow::Result<(Vec<Message>, String)> {
         let now = self.now();
-        let window = self.windows.after(self.windows.first_position(now), now);
-        let pages = Box::pin(self.fetch_and_check(&window, &mut Details::default(), &mut None)).await;
+        let window = Progress::new(self.limits, None, now).next(now);
+        let pages = Box::pin(self.fetch(window, None, &mut Memory::default())).await;
         let pages = pages.map_err(|failure| anyhow::Error::msg(failure.reason))?;
         ensure!(!pages.rows.is_empty(), "the answer has no rows{}", pages.remark());
         let summary = pages.summary();
@@ -218,94 +247,127 @@ impl Poll {
         self.api.as_ref().expect("it is no dry run with a file")
     }
 
-    /// Returns the window that follows the position in the connector's twin. Reports a gap that is not caught up.
-    fn next_window(&self, now: Timestamp, kit: &Kit<'_>) -> Window {
-        if !self.api().has_window() {
-            return self.windows.after(now, now);
-        }
-        let stored = self.windows.resumed_position(kit.health.polled_until(), now);
-        let position = stored.max(self.windows.oldest_position(now));
-        if position > stored {
-            let notice = format!("values from before {position:.0} are not fetched, since --catch-up has run out");
-            kit.health.keep_notice("a gap", &notice);
-        }
-        // The first position is stored too, so that an outage before the first success is caught up.
-        kit.health.set_polled_until(position);
-        self.windows.after(position, now)
+    /// Returns the reader for the answers for a window that ends at `until`.
+    fn reader(&self, until: Timestamp) -> Reader<'_> {
+        let has_window = self.api.as_ref().is_some_and(Api::has_window);
+        let untimed = if has_window { Untimed::Refused } else { Untimed::RefusedIfNull };
+        Reader { mapping: &self.mapping, untimed, reference: until - REFERENCE_AGE }
     }
 
-    /// Fetches `window`, and checks that the API has no page 0 with further rows. `checked_at` is when a poll with rows
-    /// last passed that check.
-    async fn fetch_and_check(
+    /// Fetches and stores each portion of the pages of `window`. Returns `None` if the connector is stopped.
+    async fn fetch_and_store(
         &self,
-        window: &Window,
-        details: &mut Details,
-        checked_at: &mut Option<Instant>,
-    ) -> Result<Pages, Failure> {
-        let mut pages = Box::pin(self.fetch(window, details)).await?;
-        if checked_at.is_none_or(|at| at.elapsed() >= PAGE_CHECK_PAUSE) {
-            let address = self.windows.fill(self.api().address(), window);
-            match Box::pin(self.api().check_page_zero(&address, &self.mapping, window.until - REFERENCE_AGE)).await {
+        window: Window,
+        memory: &mut Memory,
+        kit: &Kit<'_>,
+    ) -> anyhow::Result<Option<Result<Stored, Failure>>> {
+        let mut stored = Stored { has_rows: false, doubt: None, ttl: None };
+        let mut rest = None;
+        loop {
+            let pages = match kit.stop.run_until_cancelled(Box::pin(self.fetch(window, rest, memory))).await {
+                Some(Ok(pages)) => pages,
+                Some(Err(failure)) => return Ok(Some(Err(failure))),
+                None => return Ok(None),
+            };
+            stored.has_rows |= !pages.rows.is_empty();
+            stored.doubt = pages.doubt;
+            stored.ttl = pages.ttl;
+            store(memory.seen.new_rows(pages.rows, self.now()), &mut memory.seen, kit).await?;
+            rest = pages.rest;
+            if rest.is_none() || matches!(stored.doubt, Some(PagingDoubt::Loss(_))) {
+                return Ok(Some(Ok(stored)));
+            }
+        }
+    }
+
+    /// Returns the rows of `window`, each device's in the order of their times. Also checks at times that the API has no
+    /// page 0 with further rows.
+    async fn fetch(&self, window: Window, rest: Option<Box<Walk>>, memory: &mut Memory) -> Result<Pages, Failure> {
+        let address = self.windows.fill(self.api().address(), window);
+        let reader = self.reader(window.until);
+        let mut pages = Box::pin(self.api().pages(&address, reader, rest)).await?;
+        pages.rows = in_order(pages.rows, &self.mapping);
+        pages.doubt.take_if(|doubt| matches!(doubt, PagingDoubt::Cut(_)) && pages.depth < memory.depth_max);
+        memory.depth_max = memory.depth_max.max(pages.depth);
+        if memory.checked_at.is_none_or(|at| at.elapsed() >= PAGE_CHECK_PAUSE) {
+            match Box::pin(self.api().check_page_zero(&address, reader)).await {
                 Some(doubt) => pages.doubt = Some(doubt),
                 None if pages.rows.is_empty() => {}
-                None => *checked_at = Some(Instant::now()),
+                None => memory.checked_at = Some(Instant::now()),
             }
         }
+        Box::pin(self.add_details(&mut pages, &mut memory.details)).await;
         Ok(pages)
     }
 
-    /// Returns the rows of all pages of `window`, each device's in the order of their times.
-    async fn fetch(&self, window: &Window, details: &mut Details) -> Result<Pages, Failure> {
-        let api = self.api();
-        let address = self.windows.fill(api.address(), window);
-        let reference = window.until - REFERENCE_AGE;
-        let mut pages = Box::pin(api.pages(&address, &self.mapping, reference)).await?;
-        if api.has_window() {
-            refuse_untimed(&mut pages.rows, &self.mapping);
-        }
-        pages.rows = in_order(pages.rows, &self.mapping);
-        if let Some(address) = api.details_address() {
-            if details.are_due(&pages.rows, window.until) {
-                let fetched = Box::pin(api.pages(address, &self.mapping, reference)).await;
-                details.replace(fetched.map_err(api::of_details)?.rows, &pages.rows, window.until);
+    /// If the details cannot be fetched, the earlier ones are used, and only the rows of new devices are left out.
+    async fn add_details(&self, pages: &mut Pages, details: &mut Details) {
+        let Some(address) = self.api().details_address() else { return };
+        let now = self.now();
+        if details.are_due(&pages.rows, now) && details.failure.as_ref().is_none_or(|(_, retry_at)| now >= *retry_at) {
+            let reader = Reader { untimed: Untimed::Accepted, ..self.reader(now) };
+            match Box::pin(self.api().pages(address, reader, None)).await.map_err(api::of_details) {
+                Ok(fetched) => details.replace(fetched.rows, &pages.rows, fetched.ttl, now),
+                Err(failure) => {
+                    let retry_at = self.now() + failure.asked_pause().min(RETRY_AFTER_MAX);
+                    details.failure = Some((failure.reason, retry_at));
+                }
             }
-            details.add_to(&mut pages.rows);
         }
-        Ok(pages)
+        if let Some((reason, _)) = details.failure.as_ref().filter(|_| details.are_due(&pages.rows, now)) {
+            if pages.rows.iter().all(|row| details.covers(row)) {
+                pages.doubt.get_or_insert_with(|| PagingDoubt::Possible(reason.clone()));
+            } else {
+                pages.rows.retain(|row| details.covers(row));
+                pages.doubt = Some(PagingDoubt::Loss(reason.clone()));
+            }
+        }
+        details.add_to(&mut pages.rows);
     }
 
-    /// Reports a poll whose rows are stored, and returns the pause before the next one.
-    fn conclude(
-        &self,
-        window: &Window,
-        doubt: Option<PagingDoubt>,
-        newest: Timestamp,
-        now: Timestamp,
-        kit: &Kit<'_>,
-    ) -> Duration {
-        match doubt {
-            Some(PagingDoubt::Loss(problem)) => {
-                // The position stays, so that the missed rows are fetched once the setting is corrected.
-                kit.health.fail_at_source(problem);
-                return self.every;
-            }
-            Some(PagingDoubt::Possible(notice)) => kit.health.keep_notice("the pages", &notice),
-            None => {}
-        }
-        if self.api().has_window() {
-            kit.health.set_polled_until(window.until);
-        }
-        let is_behind = window.until < now;
-        match self.staleness(newest, now) {
-            Some(problem) if !is_behind => kit.health.fail_at_source(problem),
-            _ => kit.health.succeed(),
-        }
-        if is_behind { self.every.min(SECOND) } else { self.every }
+    /// Whether the API finds no rows for `window`, but still answers for the last window that had some. It then works,
+    /// although `window` stays missing until later rows confirm that it is empty.
+    async fn is_quiet(&self, window: Window, fetched: &Result<Stored, Failure>, progress: &Progress) -> bool {
+        let is_not_found = self.api().has_window() && self.outcome(fetched) == Outcome::NotFound;
+        let (true, Some(witness)) = (is_not_found, progress.witness_before(window)) else { return false };
+        let address = self.windows.fill(self.api().address(), witness);
+        Box::pin(self.api().read_first_page(&address, self.reader(witness.until))).await.unwrap_or(false)
     }
 
-    fn pause_after(&self, failure: &Failure, failures: u32) -> Duration {
-        let backoff = Backoff { first: self.every, max: self.every.saturating_mul(BACKOFF_FACTOR) };
-        self.every.max(backoff.delay(failures, random())).max(failure.asked_pause().min(RETRY_AFTER_MAX))
+    fn outcome(&self, fetched: &Result<Stored, Failure>) -> Outcome {
+        match fetched {
+            // The window stays missing, so that the missed rows are fetched once the cause is corrected.
+            Ok(Stored { doubt: Some(PagingDoubt::Loss(_)), .. }) => Outcome::Failed,
+            Ok(Stored { doubt: Some(PagingDoubt::Cut(_)), .. }) if self.api().has_window() => Outcome::TooLarge,
+            Ok(Stored { has_rows: true, .. }) => Outcome::Rows,
+            Ok(_) => Outcome::Empty,
+            Err(failure) => match failure.kind {
+                FailureKind::TooLarge => Outcome::TooLarge,
+                FailureKind::RateLimited => Outcome::RateLimited,
+                FailureKind::NotFound => Outcome::NotFound,
+                FailureKind::Other => Outcome::Failed,
+            },
+        }
+    }
+
+    /// Applies what the server has asked for to the `planned` pause. An API that answers needs no backoff.
+    fn adjusted_pause(&self, planned: Duration, fetched: &Result<Stored, Failure>) -> Duration {
+        match fetched {
+            Ok(stored) => planned.min(self.limits.every).max(stored.ttl.unwrap_or_default().min(PROMPT_PAUSE)),
+            Err(failure) => planned.max(failure.asked_pause().min(RETRY_AFTER_MAX)),
+        }
+    }
+
+    /// Stores the position, unless the cluster has had more than these `restores`. Reports a gap that is not caught up.
+    fn report_position(&self, progress: &mut Progress, restores: u32, health: &Health) {
+        if !self.api().has_window() {
+            return;
+        }
+        if let Some(time) = progress.expired_until.take() {
+            let notice = format!("values from before {time:.0} are not fetched, since --catch-up has run out");
+            health.keep_notice("a gap", &notice);
+        }
+        health.set_polled_until(progress.position(), restores);
     }
 
     /// Describes the problem if the API's `newest` value is too old.
@@ -314,6 +376,30 @@ impl Poll {
         is_stale.then(|| {
             format!("the API has no values after {newest:.0}; if that is normal, set --delay or --stale-after")
         })
+    }
+}
+
+/// The last error stays while the backlog fails, even if the present readings arrive.
+fn report_status(fetched: &Result<Stored, Failure>, progress: &Progress, staleness: Option<String>, health: &Health) {
+    match fetched {
+        Err(failure) if !progress.is_failing() && failure.retry_at_s.is_none() => {}
+        // Another server would get the same answer, and would not know of a `Retry-After`.
+        Err(failure) if failure.is_answered => health.fail_at_source(&failure.reason),
+        Err(failure) => health.fail(&failure.reason),
+        Ok(Stored { doubt: Some(PagingDoubt::Loss(problem)), .. }) => health.fail_at_source(problem),
+        Ok(Stored { doubt: Some(PagingDoubt::Cut(problem)), .. }) if progress.is_failing() => {
+            health.fail_at_source(problem)
+        }
+        Ok(Stored { doubt, .. }) => {
+            if let Some(doubt) = doubt {
+                health.keep_notice("the pages", &doubt.to_string());
+            }
+            match staleness {
+                _ if progress.is_failing() => health.reach_source(),
+                Some(problem) if progress.is_caught_up() => health.fail_at_source(problem),
+                _ => health.succeed(),
+            }
+        }
     }
 }
 

@@ -122,7 +122,7 @@ impl Courier<'_> {
     /// failure into an alarm.
     async fn send(&mut self, messages: &[&OutgoingMessage]) -> bool {
         let began = Instant::now();
-        let mut has_failed = false;
+        let mut has_paused = false;
         while let Err(error) = Box::pin(self.target.send(messages)).await {
             let cause = format!("{error:#}");
             if self.work.failure().as_ref() != Some(&cause) {
@@ -132,10 +132,12 @@ impl Courier<'_> {
             self.failures = self.failures.saturating_add(1);
             let asked = error.downcast_ref().and_then(|refused: &Refused| refused.retry_after);
             let asked = asked.unwrap_or(Duration::ZERO).min(RETRY_AFTER_MAX);
-            // One long pause must not end the batch. The current values would begin again, and meet the same limit.
-            let is_repeat = std::mem::replace(&mut has_failed, true);
+            // One pause that the target asks for must not end the batch. The current values would begin again, and meet
+            // the same limit.
+            let is_first_pause = !has_paused && !asked.is_zero();
+            has_paused |= is_first_pause;
             sleep(BACKOFF.delay(self.failures, random()).max(asked)).await;
-            if is_repeat && began.elapsed() > BATCH_AGE_MAX {
+            if !is_first_pause && began.elapsed() > BATCH_AGE_MAX {
                 return false;
             }
         }
@@ -221,8 +223,9 @@ mod tests {
         let began = Instant::now();
         let limited = move |_: &str| {
             let mut refused = Refused::default();
-            refused.retry_after = Some(Duration::from_mins(1));
-            if Some(began.elapsed()) < refused.retry_after { Err(refused.into()) } else { Ok(()) }
+            // The first failure asks for no pause.
+            refused.retry_after = (!began.elapsed().is_zero()).then_some(Duration::from_mins(1));
+            if began.elapsed() < Duration::from_mins(1) { Err(refused.into()) } else { Ok(()) }
         };
         deliver_to(PublishTarget::Function(Box::new(limited)), &bookmark, &WorkStatus::default()).await;
         assert_eq!(bookmark.borrow().readings, 1);

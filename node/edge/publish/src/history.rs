@@ -78,6 +78,13 @@ impl<'a> ChangedSpans<'a> {
         Ok(())
     }
 
+    /// Forgets the waiting spans of the device and the attribute of `change`.
+    pub(crate) fn discard(&mut self, change: &ChangedSpan) {
+        for (_, batch) in self.batches.iter_mut().filter(|(key, _)| key.attribute == change.attribute) {
+            batch.remove(&change.device_id);
+        }
+    }
+
     /// Reads all spans, and queues their revisions.
     pub(crate) async fn send(&mut self, queue: &DeliveryQueue) -> anyhow::Result<()> {
         while let Some((key, batch)) = self.batches.pop_first() {

@@ -12,7 +12,9 @@ use std::ops::Range;
 use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::{Fact, HistoryChangeCause, HistoryPoint, SummarisedSpan, TwinHistory, ValueType, fact};
+use kvarter_api::v1::{
+    Attribute, Fact, HistoryChangeCause, HistoryPoint, SummarisedSpan, TwinHistory, ValueType, fact,
+};
 use kvarter_conventions::short;
 use kvarter_kit::{json_number, time, value_to_json};
 use serde::Serialize;
@@ -99,14 +101,17 @@ impl RevisionCause {
 }
 
 impl ChangedSpan {
-    /// `None` unless `fact` changes the past of an attribute that is published.
+    /// `None` unless `fact` changes the past of an attribute that is published, or removes the results of a formula.
     ///
     /// Imported history is not sent. Its undo is, since other revisions include the imported values in their spans.
     pub(crate) fn of_fact(fact: &Fact, kinds: &PublishedKinds) -> Option<Self> {
         let Some(fact::Fact::HistoryChanged(changed)) = &fact.fact else { return None };
-        let kind = kinds.get(&fact.kind).filter(|kind| kind.attributes.contains_key(&changed.attribute))?;
+        let kind = kinds.get(&fact.kind)?;
+        if !kind.attributes.contains_key(&changed.attribute) && changed.cause() != HistoryChangeCause::Removed {
+            return None;
+        }
         let cause = match changed.cause() {
-            HistoryChangeCause::Undone => RevisionCause::Undone,
+            HistoryChangeCause::Undone | HistoryChangeCause::Removed => RevisionCause::Undone,
             HistoryChangeCause::Erased => RevisionCause::Erased,
             _ if fact.imported => return None,
             HistoryChangeCause::UseStated => RevisionCause::Use,
@@ -234,7 +239,8 @@ impl RevisionPager {
 
     fn revision(&self, span: Range<Timestamp>) -> Revision {
         let ChangedSpan { device, device_id, kind, attribute, cause, .. } = &*self.change;
-        let definition = &kind.attributes[attribute];
+        let definition = kind.attributes.get(attribute);
+        let value_type = definition.map_or(ValueType::Unspecified, Attribute::r#type);
         let points = || self.points.iter().filter(|point| span.contains(&time_of(point)));
         let message = RevisionMessage {
             kvarter: FORMAT,
@@ -244,10 +250,10 @@ impl RevisionPager {
             device_id,
             kind: &kind.name,
             attribute,
-            unit: &definition.unit,
+            unit: definition.map_or("", |definition| &definition.unit),
             begin: span.start.to_string(),
             end: span.end.to_string(),
-            values: points().filter_map(|point| value_of(point, definition.r#type())).collect(),
+            values: points().filter_map(|point| value_of(point, value_type)).collect(),
             r#use: points().filter_map(use_of).collect(),
         };
         let message = serde_json::to_string(&message).expect("it has only texts and JSON");

@@ -136,7 +136,9 @@ impl DeviceSelection {
 
     fn published(&self, kind: &Kind) -> PublishedKind {
         // Services derive forecasts and verdicts. The attributes of Modbus describe the network of the town's plants.
-        let is_reading = |attribute: &Attribute| !attribute.derived && !fieldbus::is_attribute(&attribute.name);
+        let is_reading = |attribute: &Attribute| {
+            !attribute.formula.is_empty() || !attribute.derived && !fieldbus::is_attribute(&attribute.name)
+        };
         let is_allowed =
             |attribute: &Attribute| attribute.personal_days == 0 && (self.about_people || !attribute.about_people);
         let sent = kind.attributes.iter().filter(|attribute| is_reading(attribute) && is_allowed(attribute));

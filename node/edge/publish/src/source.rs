@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
-use kvarter_api::v1::{Fact, FeedMessage, Position, Twin, fact};
+use kvarter_api::v1::{Fact, FeedMessage, HistoryChangeCause, Position, Twin, fact};
 use kvarter_api::{Client, DeviceName};
 use kvarter_kit::{log, through_outages, time};
 use tokio::time::Instant;
@@ -24,7 +24,7 @@ use crate::history::ChangedSpans;
 use crate::latest_kinds::LatestKinds;
 use crate::missed::MissedFiles;
 use crate::reading::{Novelty, OutgoingReading};
-use crate::revision::{ChangedSpan, RevisionCause};
+use crate::revision::{ChangedSpan, RevisionCause, RevisionPager};
 use crate::selection::{DeviceSelection, PublishedKinds};
 use crate::twins::{SelectedTwins, current_values};
 
@@ -291,7 +291,7 @@ impl<'a> ReadingSource<'a> {
             }
             // The target has never had a device that left before the publisher began.
             if self.context.has_revisions && change.left.is_none_or(|left| left >= self.context.selected_since) {
-                Box::pin(self.changes.add(change)).await?;
+                self.pass_change(change).await?;
             }
         } else if let Some(reading) = OutgoingReading::of_fact(fact, kinds, self.context.cluster) {
             if reading.novelty == Novelty::New && !self.waiting.is_empty() {
@@ -300,6 +300,15 @@ impl<'a> ReadingSource<'a> {
             self.queue.send_reading(reading).await?;
         }
         Ok(())
+    }
+
+    async fn pass_change(&mut self, change: ChangedSpan) -> anyhow::Result<()> {
+        if change.kind.attributes.contains_key(&change.attribute) {
+            return Box::pin(self.changes.add(change)).await;
+        }
+        // History has nothing of a removed formula.
+        self.changes.discard(&change);
+        self.queue.send_revisions(RevisionPager::new(change, false).finish()).await
     }
 
     async fn send_revisions(&mut self) -> anyhow::Result<()> {
@@ -327,13 +336,22 @@ impl<'a> ReadingSource<'a> {
         Ok(())
     }
 
-    /// Returns whether `facts` have an attribute for the first time that is not among the published ones.
+    /// Returns whether `facts` have an attribute for the first time that is not among the published ones, or remove one.
     fn note_attributes(&mut self, facts: &[Fact], kinds: &PublishedKinds) -> bool {
         let mut has_new = false;
         for fact in facts {
-            let Some(fact::Fact::AttributeReported(reported)) = &fact.fact else { continue };
-            if !kinds.get(&fact.kind).is_some_and(|kind| kind.attributes.contains_key(&reported.attribute)) {
-                has_new |= self.seen.entry(fact.kind.clone()).or_default().insert(reported.attribute.clone());
+            let attribute = match &fact.fact {
+                Some(fact::Fact::HistoryChanged(changed)) if changed.cause() == HistoryChangeCause::Removed => {
+                    self.seen.remove(&fact.kind);
+                    has_new = true;
+                    continue;
+                }
+                Some(fact::Fact::HistoryChanged(changed)) => &changed.attribute,
+                Some(fact::Fact::AttributeReported(reported)) => &reported.attribute,
+                _ => continue,
+            };
+            if !kinds.get(&fact.kind).is_some_and(|kind| kind.attributes.contains_key(attribute)) {
+                has_new |= self.seen.entry(fact.kind.clone()).or_default().insert(attribute.clone());
             }
         }
         has_new

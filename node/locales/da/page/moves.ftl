@@ -31,6 +31,7 @@ page-move-schedule-outranks = I modsætning til før får tidsplanen { $subject 
 page-move-schedule-gains = Tidsplanen { $subject } vil også gælde for { $devices }.
 page-move-schedule-loses = Tidsplanen { $subject } mister { $devices }.
 page-move-playbook = Indsatsplanen { $subject } vil ikke længere styre { $devices } ved hændelser i det nuværende distrikt.
+page-move-formula-loses = Formlen { $subject } mister { $devices }, fordi den udvælger efter det nuværende distrikt.
 page-move-trial = Det igangværende forsøg { $subject } påvirkes af { $devices }. Det kan ødelægge resultatet.
 page-move-role-gains = Rollen { $role } for { $who } vil omfatte { $devices }.
 page-move-role-loses = Rollen { $role } for { $who } vil ikke længere omfatte { $devices }.

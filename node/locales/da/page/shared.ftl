@@ -8,6 +8,7 @@ page-view-ideas = Forslag og afstemninger
 page-view-reports = Henvendelser
 page-view-devices = Enheder
 page-view-buildings = Bygninger
+page-view-formulas = Formler
 page-view-systems = Systemer
 page-view-services = Tjenester
 page-view-cluster = Klynge

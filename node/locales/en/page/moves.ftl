@@ -33,6 +33,7 @@ page-move-schedule-outranks = Unlike before, the schedule { $subject } will over
 page-move-schedule-gains = The schedule { $subject } will also apply to { $devices }.
 page-move-schedule-loses = The schedule { $subject } loses { $devices }.
 page-move-playbook = The playbook { $subject } will no longer steer { $devices } in incidents of the present district.
+page-move-formula-loses = The formula { $subject } will lose { $devices }, since it selects by the present district.
 page-move-trial = The running trial { $subject } is affected by { $devices }. This can spoil its result.
 page-move-role-gains = The role { $role } of { $who } will cover { $devices }.
 page-move-role-loses = The role { $role } of { $who } will no longer cover { $devices }.

@@ -11,6 +11,7 @@ page-view-ideas = Ideas and votes
 page-view-reports = Reports
 page-view-devices = Devices
 page-view-buildings = Buildings
+page-view-formulas = Formulas
 page-view-systems = Systems
 page-view-services = Services
 page-view-cluster = Cluster

@@ -179,6 +179,11 @@ impl Row {
         if matches!(self.event, Event::Reported | Event::Replaced) { import_of(&self.who) } else { None }
     }
 
+    /// Whether the row would exist if the imports with these `ids` had been the only source of readings.
+    pub fn is_kept_by_imports(&self, ids: &BTreeSet<String>) -> bool {
+        self.event != Event::Reported || self.import().is_some_and(|id| ids.contains(id))
+    }
+
     /// Whether the row can belong to the device `id`, which is so unless both have ids and these differ.
     pub(crate) fn may_be_of(&self, id: Option<DeviceId>) -> bool {
         self.device_id.zip(id).is_none_or(|(own, id)| own == id)
@@ -409,24 +414,18 @@ impl Series<'_> {
 pub struct WithdrawnReadings {
     /// The ids of the undone imports, by district.
     pub ids: BTreeMap<String, BTreeSet<String>>,
-    /// If there are any, the search leaves out all readings that are not of these imports.
-    pub only_ids: BTreeSet<String>,
     pub erased: Option<Arc<ErasedSpans>>,
 }
 
 impl WithdrawnReadings {
-    pub(crate) const NONE: &Self = &Self { ids: BTreeMap::new(), only_ids: BTreeSet::new(), erased: None };
+    pub(crate) const NONE: &Self = &Self { ids: BTreeMap::new(), erased: None };
 
     /// Returns a test for whether a row of `device` belongs to an undone import, or is erased.
     pub(crate) fn of(&self, device: &str) -> impl Fn(&Row) -> bool {
         let ids = self.ids.get(district_of_short(device));
         let erased = self.erased();
-        let only_ids = Some(&self.only_ids).filter(|ids| !ids.is_empty());
-        let is_among = |row: &Row, ids: &BTreeSet<String>| row.import().is_some_and(|id| ids.contains(id));
         move |row| {
-            ids.is_some_and(|ids| is_among(row, ids))
-                || only_ids.is_some_and(|ids| row.event == Event::Reported && !is_among(row, ids))
-                || row.is_erased(device, erased)
+            ids.is_some_and(|ids| row.import().is_some_and(|id| ids.contains(id))) || row.is_erased(device, erased)
         }
     }
 

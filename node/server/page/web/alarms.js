@@ -11,7 +11,7 @@ import { computed, signal } from "./vendor/preact.js";
 import { pause, until } from "./wait.js";
 import { short, titleOf } from "./words.js";
 
-const SEVERITIES = ["informational", "low", "medium", "high", "critical"];
+export const SEVERITIES = ["informational", "low", "medium", "high", "critical"];
 const STATES = ["escalated", "active", "acknowledged", "shelved", "cleared"];
 const INTERVAL_MS = 2500;
 /** Between two looks, however often the map changes. */

@@ -1,9 +1,9 @@
-// Values over time. A history is drawn as its summary asks: a line with a band, the rate of a counter, dots for directions, steps for states.
+// Values over time. A history is drawn as its summary asks: a line with a band, the rate of a counter, bars for amounts, dots for directions, steps for states.
 import { formatTime, fromWall, localTime, offsetMs } from "./clock.js";
 import { colour, scheme } from "./theme.js";
 import uPlot from "./vendor/uplot.js";
 import { html, useEffect, useMemo, useRef, useState } from "./vendor/preact.js";
-import { language, locale, number, plainValue, shortMoment, shown, t, timeOfDay, unit } from "./words.js";
+import { fineDecimals, language, locale, number, plainValue, shortMoment, shown, t, timeOfDay, unit } from "./words.js";
 
 /**
  * @typedef {{
@@ -54,7 +54,7 @@ const seconds = (time) => Date.parse(time) / 1000;
 /** Ticks have as many decimals as tell them apart. @param {string} symbol */
 function numberAxis(symbol) {
   const label = (/** @type {number} */ value, /** @type {number} */ decimals) => `${number(value, decimals)} ${symbol}`.trim();
-  return { values: (/** @type {any} */ _, /** @type {number[]} */ splits) => splits.map((split) => label(split, splits.length > 1 ? 6 : 2)) };
+  return { values: (/** @type {any} */ _, /** @type {number[]} */ splits) => splits.map((split) => label(split, splits.length > 1 ? 6 : fineDecimals(split))) };
 }
 
 /** Columns without a band or gaps. @param {(number | null)[][]} rows time and value */
@@ -96,6 +96,19 @@ export function rates(points, attribute) {
 }
 
 /**
+ * A bar for each point, as high as its mean amount per hour. Its `increase` would jump with the number of hours that end within it.
+ * @param {Point[]} points @param {Attribute} attribute @returns {Drawing}
+ */
+function amounts(points, attribute) {
+  const rows = points.flatMap(({ time, beginTime = time, endTime = time, mean = 0 }, place) => {
+    const gap = place > 0 && points[place - 1].endTime !== beginTime ? [[seconds(beginTime), null]] : [];
+    return [...gap, [seconds(beginTime), mean], [seconds(endTime), mean]];
+  });
+  const scale = { range: { min: { soft: 0, mode: 1, pad: 0.1 }, max: { soft: 0, mode: 1, pad: 0.1 } } };
+  return { table: lineColumns(rows), line: { width: 1.5, fill: colour("accent") + FAINT }, scale, axis: numberAxis(`${unit(attribute.unit)}/h`) };
+}
+
+/**
  * A step for each state; within a summarised point, in the order of their first appearance. The line ends where a state is stale.
  * @param {Point[]} points @param {Attribute} attribute @param {number} staleAfterS @returns {Drawing}
  */
@@ -114,7 +127,9 @@ function states(points, attribute, staleAfterS) {
     }
     steps.push([Math.max(time, seconds(point.time)), stateName(point.value, attribute)]);
   }
-  const names = [...new Set(steps.flatMap(([, name]) => name ?? []))].sort((one, other) => one.localeCompare(other, locale(), { numeric: true }));
+  const names = attribute.type === "VALUE_TYPE_BOOLEAN"
+    ? [t("no"), t("yes")]
+    : [...new Set(steps.flatMap(([, name]) => name ?? []))].sort((one, other) => one.localeCompare(other, locale(), { numeric: true }));
   return {
     table: lineColumns(steps.map(([time, name]) => [time, name === null ? null : names.indexOf(name)])),
     line: { paths: uPlot.paths.stepped?.({ align: 1 }), points: { show: points.length < 60, size: 5 } },
@@ -129,7 +144,7 @@ export function stateName(value, attribute) {
 }
 
 /** @type {Record<string, typeof means | undefined>} */
-const DRAWINGS = { direction: directions, counter: rates, balance: rates, state: states };
+const DRAWINGS = { direction: directions, counter: rates, balance: rates, amount: amounts, state: states };
 
 /** The width of an axis that has room for its longest label. @param {unknown} _ @param {(string | null)[] | null} labels */
 function axisWidth(_, labels) {
@@ -148,6 +163,11 @@ function markUncertain(chart, points, fillStyle) {
     ctx.fillText("▲", chart.valToPos(seconds(time), "x", true), chart.valToPos(mean, "y", true));
   }
   ctx.restore();
+}
+
+/** Whether its history is use: the rise of a counter, or the amount that a formula gives for each hour. @param {Attribute} attribute */
+export function isUse({ summary }) {
+  return summary === "counter" || summary === "amount";
 }
 
 /** Whether a chart can show the attribute. @param {Attribute} attribute */
@@ -286,7 +306,7 @@ export function YearsChart({ lines, years, titleAt, attribute, label }) {
     line: dots(current),
     dashedLine: dots(before),
     // Use is drawn from 0, so that a small change looks small.
-    scale: attribute.summary === "counter" ? { range: { min: { soft: 0, mode: 1 }, max: { pad: 0.1 } } } : {},
+    scale: isUse(attribute) ? { range: { min: { soft: 0, mode: 1 }, max: { pad: 0.1 } } } : {},
     axis,
     timeAxis: { splits, values: (/** @type {unknown} */ _, /** @type {number[]} */ indices) => indices.map(titleAt) },
     readout: (/** @type {number} */ row) => [titleAt(row), ...valuesAt(row)].join(" · "),

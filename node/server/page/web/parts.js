@@ -158,18 +158,23 @@ export function isRecord(kind) {
   return kinds.value.get(kind)?.class === "KIND_CLASS_RECORD";
 }
 
+/** Reads the catalog now. It never fails. */
+export async function loadKinds() {
+  try {
+    const { kinds: all = [] } = await read("KindService/ListKinds", {});
+    kinds.value = new Map(all.map((/** @type {Kind} */ kind) => [kind.name, kind]));
+  } catch {
+    // `followKinds` reads it again soon.
+  }
+}
+
 /** Reads the catalog again from time to time, and as soon as the city has a twin of a new kind. */
 export async function followKinds() {
   for (;;) {
     await until(hasRole);
     await untilVisible();
     const sought = city.value.kinds;
-    try {
-      const { kinds: all = [] } = await read("KindService/ListKinds", {});
-      kinds.value = new Map(all.map((/** @type {Kind} */ kind) => [kind.name, kind]));
-    } catch {
-      // It is read again soon.
-    }
+    await loadKinds();
     soughtKinds.value = sought;
     await until(() => present().kinds.some(isAwaited), kinds.value.size ? 60_000 : 1000);
   }

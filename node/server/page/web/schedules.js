@@ -18,7 +18,7 @@ import { full, short, titleOf } from "./words.js";
  * @typedef {{date: string, holiday?: boolean, sunriseTime?: string, sunsetTime?: string, daylight?: Span[], windows?: Span[]}} Day
  * @typedef {{
  *   sensor: string, attribute: string, comparison: string, limit?: Value, limitAttribute?: string, hysteresis?: number,
- *   startDelay?: string, stopDelay?: string, reading?: Value,
+ *   startDelay?: string, stopDelay?: string, reading?: Value, text?: string,
  * }} Condition
  * @typedef {{code: string, field?: string, message?: string, subject?: string, attribute?: string, deviceCount?: number, value?: Value}} Finding
  * @typedef {{

@@ -90,7 +90,7 @@ const TABLE = [
 ];
 
 /** Kinds that have a view of their own, and no system. */
-const APART = { ballot_box: "inbox", alarm: "bell", link: "key-round", work_order: "clipboard-list", bulk_order: "list-checks", schedule: "calendar-clock", rota: "bell", saved_view: "chart-column", trial: "list-checks", connector: "database", file_delivery: "file-text", part: "database", district: "map" };
+const APART = { ballot_box: "inbox", alarm: "bell", link: "key-round", work_order: "clipboard-list", bulk_order: "list-checks", schedule: "calendar-clock", rota: "bell", saved_view: "chart-column", trial: "list-checks", connector: "database", file_delivery: "file-text", part: "database", district: "map", total: "sigma" };
 const OF_INCIDENTS = { incident: "siren", incident_step: "list-checks", incident_entry: "history", playbook: "file-text", warning: "triangle-alert" };
 
 /** Records that are shown only with their report. */

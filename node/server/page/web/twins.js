@@ -44,10 +44,10 @@ async function readDevices(names, signal) {
 }
 
 /** `text`, once it has stopped changing. @param {string} text */
-export function useSettled(text) {
+export function useSettled(text, pauseMs = TYPING_PAUSE_MS) {
   const [settled, setSettled] = useState(text);
   useEffect(() => {
-    const timer = window.setTimeout(() => setSettled(text), TYPING_PAUSE_MS);
+    const timer = window.setTimeout(() => setSettled(text), pauseMs);
     return () => window.clearTimeout(timer);
   }, [text]);
   return settled;

@@ -37,6 +37,7 @@
  *   writable?: boolean, description?: string, intervalS?: number, summary?: string, derived?: boolean, property?: boolean,
  *   bytesMax?: number, refersTo?: string[], time?: boolean, columns?: Attribute[], sharedColumns?: number, title?: Title,
  *   valueTitles?: Record<string, {title?: Title}>, personalDays?: number, descriptionIn?: Title, group?: string, standard?: string,
+ *   formula?: string,
  * }} Attribute
  * @typedef {{name: string, title?: Title, description?: string, arguments?: Attribute[], sets?: Record<string, string>, holdS?: number}} CommandKind
  * @typedef {{kind: string, attribute: string, releases?: string[], required?: boolean, ageMaxS?: number, followsWithinS?: number, alternative?: string[], without?: string, withoutIn?: Title}} Input

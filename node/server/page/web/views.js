@@ -15,6 +15,9 @@ import { CompareDeviceView, CompareView } from "./views/compare.js";
 import { ConnectorsView } from "./views/connectors.js";
 import { DeviceView } from "./views/device.js";
 import { DevicesView, mayAdd } from "./views/devices.js";
+import { FormulasView } from "./views/formulas.js";
+import { FormulaFormView } from "./views/formulas/form.js";
+import { hasUseForFormulas, mayMakeFormulas } from "./views/formulas/formula.js";
 import { HolidaysView } from "./views/holidays.js";
 import { IdeasView, maySeeIdeas } from "./views/ideas.js";
 import { ImportView } from "./views/import.js";
@@ -88,6 +91,9 @@ const VIEWS = [
   { id: "systems", route: "/systems/:system/:tab?", View: SystemView, title: ({ system }) => systems.value.find(({ id }) => id === system)?.title },
   { id: "services", route: "/services", View: ServicesView, key: "s", isOffered: maySeeServices },
   { id: "services", route: "/indicators", View: IndicatorsView, isOffered: maySeeServices, title: () => t("indicators-title") },
+  { id: "formulas", route: "/formulas", View: FormulasView, menu: "bottom", icon: "sigma", isListed: hasUseForFormulas },
+  { id: "formulas", route: "/formulas/new", View: FormulaFormView, isOffered: mayMakeFormulas, title: () => t("formulas-new") },
+  { id: "formulas", route: "/formula/:name", View: FormulaFormView, isOffered: mayMakeFormulas },
   { id: "cluster", route: "/cluster", View: ClusterView, menu: "bottom", icon: "server", key: "k", isOffered: maySeeCluster },
   { id: "connectors", route: "/connectors", View: ConnectorsView, menu: "bottom", icon: "database", isOffered: maySeeConnectors },
   { id: "roles", route: "/roles", View: RolesView, menu: "bottom", icon: "key-round", isOffered: maySeeRoles },

@@ -29,10 +29,18 @@ function briefDecimals(amount) {
   return size >= 100 ? 0 : size >= 1 ? 1 : 2;
 }
 
-/** A number to be read at a glance, with about three digits, and its unit apart. @param {number} amount @param {string} [code] UN/CEFACT */
-export function quantity(amount, code) {
+/** Two decimals, and up to six where that leaves fewer than two digits. A formula's result can have any size. @param {number} amount */
+export function fineDecimals(amount) {
+  return Math.min(6, Math.max(2, 1 - Math.floor(Math.log10(Math.abs(amount)))));
+}
+
+/**
+ * A number to be read at a glance, with about three digits, and its unit apart.
+ * @param {number} amount @param {string} [code] UN/CEFACT @param {boolean} [isResult] of a formula
+ */
+export function quantity(amount, code, isResult = false) {
   if (code === "HUR" && Math.abs(amount) < 1) return { value: number(amount * 60, 1), unit: "min" };
-  return { value: number(amount, briefDecimals(amount)), unit: unit(code) };
+  return { value: number(amount, isResult && Math.abs(amount) < 1 ? fineDecimals(amount) : briefDecimals(amount)), unit: unit(code) };
 }
 
 /** The symbol of a UN/CEFACT code. @param {string} [code] */
@@ -59,8 +67,9 @@ export function shown(value, attribute) {
   const symbol = unitOf(attribute);
   // Such integers are mostly ids.
   if (attribute?.type === "VALUE_TYPE_INTEGER" && !attribute.unit) return String(plain);
+  const decimals = attribute?.formula ? fineDecimals(plain) : 2;
   // Degrees may be a latitude or a longitude.
-  return number(plain, attribute?.unit === "DD" ? 5 : 2) + (symbol ? ` ${symbol}` : "");
+  return number(plain, attribute?.unit === "DD" ? 5 : decimals) + (symbol ? ` ${symbol}` : "");
 }
 
 /** Whether a predicted time is at its maximum, which stands for later or never. @param {number} amount @param {Attribute} [attribute] */
@@ -75,7 +84,7 @@ export function isShare({ type, unit: code, minimum, maximum, writable }) {
 
 /** Like `shown`, with about three digits, for lists. @param {Value | undefined} value @param {Attribute} attribute */
 export function shownBriefly(value, attribute) {
-  if (value?.number === undefined || attribute.unit === "DD") return shown(value, attribute);
+  if (value?.number === undefined || attribute.unit === "DD" || attribute.formula) return shown(value, attribute);
   return shown({ number: Number(value.number.toFixed(briefDecimals(value.number))) }, attribute);
 }
 

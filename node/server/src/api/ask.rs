@@ -57,6 +57,7 @@ questions! {
     ImportReadings => Done,
     ExtendImport => Done,
     RestoreValues => Done,
+    StoreResults => Done,
     ListImports => ImportsListed,
     UndoImport => ImportsListed,
     IssueCommand => CommandRead,

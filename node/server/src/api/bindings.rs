@@ -1,6 +1,8 @@
 //! ConnectorService: the bindings of devices to connectors. A device's shard decides and stores its binding. This module
-//! adds what needs a view of several shards: the client of a connector, and the other users of a sensor or a point.
+//! adds what needs a view of several shards: the client of a connector, the other users of a sensor or a point, and
+//! the device that an address means.
 
+mod lookup;
 mod points;
 mod sensors;
 
@@ -18,10 +20,11 @@ use kvarter_api::v1::connector_service_server::ConnectorService;
 use kvarter_api::v1::{
     BindDevicesRequest, BindingOutcome, BindingOutcomes, BindingRevision, BindingState, ClaimDevicesRequest,
     ConfirmPlantsRequest, DeclareMissingInputsRequest, DeclarePointsRequest, DeviceAddress, DeviceInputs, DevicePlant,
-    FindSensorsRequest, FindSensorsResponse, GetBindingRevisionRequest, RecordPlantsRequest, YieldDevicesRequest,
+    FindDevicesRequest, FindDevicesResponse, FindSensorsRequest, FindSensorsResponse, GetBindingRevisionRequest,
+    RecordPlantsRequest, YieldDevicesRequest,
 };
 use kvarter_cluster::ShardId;
-use kvarter_conventions::DeviceName;
+use kvarter_conventions::{DeviceName, SENSOR_CHECK_PERIOD};
 use kvarter_records::Kind as _;
 use kvarter_records::kinds::Connector;
 use tonic::{Request, Response, Status};
@@ -66,7 +69,12 @@ impl ConnectorService for Connectors {
         sensors::check_are_free(&caller, &devices).await?;
         let new_connector = status.into();
         let template = ChangeBindings { confirmed, dry_run, new_connector, ..request_to(BindingAction::Bind) };
+        let awaits_connector = !dry_run && readdresses_connected(&caller, &devices).await?;
         let outcomes = change(&caller, devices, template).await?;
+        // An order that the caller gives next must not go to the old address, which may be another plant's by then.
+        if awaits_connector {
+            tokio::time::sleep(SENSOR_CHECK_PERIOD).await;
+        }
         Ok(Response::new(BindingOutcomes { outcomes, is_unknown_connector: status == ConnectorStatus::Unknown }))
     }
 
@@ -152,6 +160,15 @@ impl ConnectorService for Connectors {
         Ok(Response::new(BindingRevision { has_bindings: true, shards }))
     }
 
+    async fn find_devices(
+        &self,
+        request: Request<FindDevicesRequest>,
+    ) -> Result<Response<FindDevicesResponse>, Status> {
+        let (caller, request) = Caller::of(request)?;
+        let addresses = lookup::find(&caller, request).await?;
+        Ok(Response::new(FindDevicesResponse { addresses }))
+    }
+
     async fn find_sensors(
         &self,
         request: Request<FindSensorsRequest>,
@@ -160,6 +177,16 @@ impl ConnectorService for Connectors {
         let sensors = sensors::find(&caller, &request.ids).await?;
         Ok(Response::new(FindSensorsResponse { sensors }))
     }
+}
+
+/// Whether one of the devices is connected, and is to get another address.
+async fn readdresses_connected(caller: &Caller, devices: &[Asked]) -> Result<bool, Status> {
+    let addressed = || devices.iter().filter(|(_, asked)| !asked.address.is_empty());
+    let (twins, _) = batch::read(caller, &Vec::from_iter(addressed().map(|(name, _)| name.clone())), None).await?;
+    Ok(addressed().any(|(name, asked)| {
+        let binding = twins.get(&name.short()).filter(|twin| twin.connected).and_then(|twin| twin.binding.as_ref());
+        binding.is_some_and(|present| present.address != asked.address)
+    }))
 }
 
 fn request_to(action: BindingAction) -> ChangeBindings {

@@ -183,7 +183,7 @@ impl Caller {
     pub(crate) async fn put_kind(&self, kind: Kind) -> Result<Kind, Status> {
         self.check_may_edit(&kind.name)?;
         if !self.rights().allows_everywhere(Permission::Erase)
-            && let Some(was) = self.catalog().kind(&kind.name).and_then(|old| kind.less_protected(old))
+            && let Some(was) = self.catalog().stored_kind(&kind.name).and_then(|old| kind.less_protected(old))
         {
             return Err(status::forbidden(format!(
                 "`{}` of `{}` is personal data: keep `personal_days: {}`, or ask an admin to change it",
@@ -191,7 +191,7 @@ impl Caller {
             )));
         }
         if !self.rights().allows_everywhere(Permission::Erase)
-            && self.catalog().kind(&kind.name).is_some_and(|old| kind.opens(old))
+            && self.catalog().stored_kind(&kind.name).is_some_and(|old| kind.opens(old))
         {
             return Err(status::forbidden(format!(
                 "only an admin may change `about` or `about_people` of the kind `{}`",
@@ -200,7 +200,7 @@ impl Caller {
         }
         if !self.rights().is_unrestricted
             && KINDS_WITH_RULES.contains(&&*kind.name)
-            && self.catalog().kind(&kind.name).is_some_and(|old| **old != kind)
+            && self.catalog().stored_kind(&kind.name).is_some_and(|old| **old != kind)
         {
             return Err(status::forbidden(format!("only an admin may change the kind `{}`", kind.name)));
         }

@@ -21,10 +21,11 @@ use tokio::time::Instant;
 use tonic::{Request, Response, Status};
 
 use self::earlier_bearers::EarlierBearers;
+use crate::api::ask::Question;
 use crate::api::caller::Caller;
 use crate::api::conversion::{self, value};
 use crate::api::list_preview::ListPreviews;
-use crate::api::twins::register;
+use crate::api::twins::{batch, register};
 use crate::api::{name, status, timestamp};
 use crate::audit::Outcome;
 
@@ -48,12 +49,7 @@ impl ImportService for Imports {
         let mut import = message::ImportReadings { readings: from_public(readings, &district, "readings")? };
         let shard = caller.shard_of(&district).await?;
         let earlier = Box::pin(EarlierBearers::find(&caller, &mut import.readings)).await?;
-        let message::Done { position, erased_count } = caller.ask(shard, import).await?;
-        Box::pin(earlier.announce(&caller)).await?;
-        Ok(Response::new(ImportReadingsResponse {
-            position: position.map(|at| conversion::position(shard, at)),
-            erased_count,
-        }))
+        Box::pin(commit(&caller, shard, import, earlier)).await
     }
 
     async fn extend_import(
@@ -66,7 +62,14 @@ impl ImportService for Imports {
         admit(&caller, readings.len() + shared_readings.len())?;
         let readings = from_public(readings, &district, "readings")?;
         let shared_readings = from_public(shared_readings, &district, "shared_readings")?;
-        let shard = caller.shard_of(&district).await?;
+        let first = readings.iter().chain(&shared_readings).next();
+        let shard = match caller.shard_of(&district).await {
+            // A connector delivers for its bound devices in any district. The shard checks each of them.
+            Err(_) if !connector.is_empty() && may_read_device(&caller, first).await? => {
+                caller.shard_of_any(&district).await?
+            }
+            shard => shard?,
+        };
         let mut extend = message::ExtendImport { district, id, title, readings, shared_readings, connector };
         let mut earlier = EarlierBearers::default();
         if extend.connector.is_empty() {
@@ -78,12 +81,7 @@ impl ImportService for Imports {
         } else {
             extend.connector = name::parse_device(&extend.connector, "connector")?.short();
         }
-        let message::Done { position, erased_count } = caller.ask(shard, extend).await?;
-        Box::pin(earlier.announce(&caller)).await?;
-        Ok(Response::new(ImportReadingsResponse {
-            position: position.map(|at| conversion::position(shard, at)),
-            erased_count,
-        }))
+        Box::pin(commit(&caller, shard, extend, earlier)).await
     }
 
     async fn list_imports(
@@ -138,6 +136,25 @@ impl ImportService for Imports {
         let (caller, CheckRegistrationsRequest { devices }) = Caller::of(request)?;
         register::check(&caller, devices).await.map(Response::new)
     }
+}
+
+async fn may_read_device(caller: &Caller, reading: Option<&message::ImportedReading>) -> Result<bool, Status> {
+    let device = reading.and_then(|reading| DeviceName::from_short(&reading.device).ok());
+    let (twins, _) = batch::read(caller, device.as_slice(), None).await?;
+    Ok(!twins.is_empty())
+}
+
+/// Stores the readings of `import`, and then announces those of `earlier` bearers.
+async fn commit(
+    caller: &Caller,
+    shard: ShardId,
+    import: impl Question<Answer = message::Done>,
+    earlier: EarlierBearers,
+) -> Result<Response<ImportReadingsResponse>, Status> {
+    let message::Done { position, erased_count } = caller.ask(shard, import).await?;
+    earlier.announce(caller).await?;
+    let position = position.map(|at| conversion::position(shard, at));
+    Ok(Response::new(ImportReadingsResponse { position, erased_count }))
 }
 
 /// Checks the number of readings against the limit per request, and charges them to the caller's rate limit.

@@ -35,8 +35,9 @@ impl KindService for Kinds {
         let (caller, ListKindsRequest { as_stored }) = Caller::of(request)?;
         let catalog = caller.catalog();
         let current = catalog.kinds().filter(|kind| !kind.is_retired);
-        let kinds =
-            current.map(|found| if as_stored { kind::to_public(found) } else { shown(found, caller.languages()) });
+        let stored =
+            |found: &kvarter_actors::Kind| kind::to_public(catalog.stored_kind(&found.name).map_or(found, |it| it));
+        let kinds = current.map(|found| if as_stored { stored(found) } else { shown(found, caller.languages()) });
         Ok(Response::new(ListKindsResponse { kinds: kinds.collect() }))
     }
 
@@ -61,8 +62,8 @@ impl KindService for Kinds {
     async fn put_kind(&self, request: Request<PutKindRequest>) -> Result<Response<Kind>, Status> {
         let (caller, request) = Caller::of(request)?;
         let asked = request.kind.ok_or_else(|| status::invalid("kind", "absent"))?;
-        let asked = kind::from_public(&asked).map_err(status::of_invalid)?;
-        let before = caller.catalog().kind(&asked.name).cloned();
+        let asked = kind::from_public(&asked).map_err(status::of_invalid)?.without_formulas();
+        let before = caller.catalog().stored_kind(&asked.name).cloned();
         let stored = caller.put_kind(untranslated(asked, before.as_deref(), caller.languages())).await?;
         Ok(Response::new(shown(&stored, caller.languages())))
     }

@@ -59,7 +59,7 @@ impl Method {
                 method,
                 "BindDevices" | "ClaimDevices" | "DeclarePoints" | "DeclareMissingInputs" | "FindSensors"
             )
-            || method == "RecordPlants"
+            || matches!(method, "RecordPlants" | "FindDevices" | "PutFormula" | "PreviewFormula" | "ListFormulaInputs")
             || matches!(method, "PutSchedule" | "PreviewSchedule" | "ListSchedules")
             || matches!(method, "StartTrial" | "ListTrials" | "ReadHistory" | "UpdateSummaryPolicy")
             || matches!(method, "CheckInputs" | "ListGains" | "ListWarnings" | "PrepareWarning")
@@ -150,7 +150,12 @@ fn need(service: &str, method: &str) -> Option<Need> {
         }
         ("ConnectorService", "GetBindingRevision" | "RecordPlants") => Somewhere(&[Report]),
         ("ConnectorService", "ConfirmPlants") => Somewhere(&[Steer]),
+        ("ConnectorService", "FindDevices") => Somewhere(&[Read]),
         ("ConnectorService", "FindSensors") => Somewhere(&[Report, Configure]),
+
+        ("FormulaService", "ListFormulas" | "ListFormulaInputs" | "PreviewFormula") => Somewhere(&[Read]),
+        ("FormulaService", "PutFormula" | "RemoveFormula") => Somewhere(&[Configure]),
+        ("FormulaService", "ReleaseFormula") => Everywhere(&[Erase]),
 
         ("MoveService", "ListDependents") => Somewhere(&[Read]),
         ("MoveService", "MoveDevices" | "FreeName") => Somewhere(&[Configure]),

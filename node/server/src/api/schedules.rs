@@ -7,7 +7,7 @@ mod conditions;
 mod devices;
 mod finding;
 mod outranked;
-pub(super) mod record;
+pub(crate) mod record;
 mod rivals;
 mod timeline;
 mod warnings;

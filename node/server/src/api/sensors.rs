@@ -27,7 +27,16 @@ impl SensorService for Sensors {
         request: Request<ExchangeSensorRequest>,
     ) -> Result<Response<ExchangeSensorResponse>, Status> {
         let (caller, request) = Caller::of(request)?;
-        let ExchangeSensorRequest { name, sensor_id, old_counts, new_counts, dry_run, correct, confirmed } = request;
+        let ExchangeSensorRequest {
+            name,
+            sensor_id,
+            old_counts,
+            new_counts,
+            dry_run,
+            correct,
+            confirmed,
+            exchange_time,
+        } = request;
         let device = name::parse_device(&name, "name")?;
         let shard = caller.shard_of(device.district()).await?;
         let sensor_id = sensor_id.trim().to_owned();
@@ -40,6 +49,7 @@ impl SensorService for Sensors {
             dry_run: true,
             correct,
             confirmed,
+            exchanged_us: exchange_time.map_or(0, microseconds),
         };
         // This first check leaves out the plausibility of counts. It shows that the caller may ask, and names counters.
         caller.ask(shard, message::ExchangeSensor { confirmed: true, ..checked.clone() }).await?;

@@ -119,8 +119,17 @@ pub(super) async fn patch_for_anybody(
     caller: &Caller,
     request: PatchDesiredRequest,
 ) -> Result<PatchDesiredResponse, Status> {
-    let PatchDesiredRequest { name: public, set, clear, if_version, priority, hold_time, as_portal, clear_for } =
-        request;
+    let PatchDesiredRequest {
+        name: public,
+        set,
+        clear,
+        if_version,
+        priority,
+        hold_time,
+        as_portal,
+        clear_for,
+        corrects_past,
+    } = request;
     let (subject, clear) = match clear_for {
         Some(foreign) => (foreign.subject, foreign.attributes),
         None => (caller.identity().subject.clone(), clear),
@@ -141,7 +150,8 @@ pub(super) async fn patch_for_anybody(
     let holder = if has_holder { subject } else { String::new() };
     let is_of_portal = has_role_portal(caller, &name) || as_portal && caller.rights().is_unrestricted;
     let may_be_renewal = if_version != 0 && name.starts_with(parts::RECORD_PREFIX) && has_role_part(caller);
-    let patch = message::PatchDesired { name, set, clear, if_version, priority, holder, for_ms, is_of_portal };
+    let patch =
+        message::PatchDesired { name, set, clear, if_version, priority, holder, for_ms, is_of_portal, corrects_past };
     let answer: Result<message::DesiredPatched, Status> = caller.ask(shard, patch).await;
     let is_routine = match &answer {
         Ok(patched) if patched.kind == LEASE_KIND => may_be_notifier(caller),

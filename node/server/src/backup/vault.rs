@@ -147,23 +147,24 @@ impl Vault {
         Ok(objects.map(|object| (object.name, self.content_bytes(object.bytes))).collect())
     }
 
-    /// The names of the folders at the top. For a directory, it includes those of the files there.
-    pub(crate) async fn folders(&self) -> anyhow::Result<Vec<String>> {
-        let folders = if let Some(root) = self.local.clone() {
-            tokio::task::spawn_blocking(move || directory::entries(&root)).await?.map_err(anyhow::Error::from)
+    /// The names of the folders directly in `folder`. For a directory, it includes those of the files there.
+    pub(crate) async fn folders(&self, folder: &str) -> anyhow::Result<Vec<String>> {
+        let folders = if let Some(path) = self.local.as_ref().map(|root| root.join(folder)) {
+            tokio::task::spawn_blocking(move || directory::entries(&path)).await?.map_err(anyhow::Error::from)
         } else {
-            let listed = self.store.list_with_delimiter(Some(&self.directory)).await.map_err(StoreError::from);
+            let listed = self.store.list_with_delimiter(Some(&self.name(folder))).await.map_err(StoreError::from);
             let name = |folder: &Name| folder.filename().map(str::to_owned);
             listed.map(|listed| listed.common_prefixes.iter().filter_map(name).collect()).map_err(anyhow::Error::from)
         };
         folders.with_context(|| self.place.clone())
     }
 
-    /// Deletes what interrupted writes have left in `folder`. Only a directory has such files.
-    pub(crate) async fn remove_unfinished(&self, folder: &str) -> anyhow::Result<()> {
-        let Some(root) = self.local.clone() else { return Ok(()) };
+    /// Deletes what interrupted writes have left in `folder`, and returns the [lengths](Self::lengths) of its objects.
+    pub(crate) async fn tidy(&self, folder: &str) -> anyhow::Result<BTreeMap<String, u64>> {
+        let Some(root) = self.local.clone() else { return self.lengths(folder).await };
         let path = root.join(folder);
-        tokio::task::spawn_blocking(move || directory::remove_unfinished(&root, &path)).await?
+        let objects = tokio::task::spawn_blocking(move || directory::tidy(&root, &path)).await??.into_iter();
+        Ok(objects.map(|object| (object.name, self.content_bytes(object.bytes))).collect())
     }
 
     /// The length of the content of an object that takes `stored_bytes` in the store.

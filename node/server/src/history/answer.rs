@@ -26,7 +26,7 @@ pub(super) fn aggregation(attribute: Option<&Attribute>) -> Aggregation {
         Summary::State if is_composite || attribute.bytes_max > 0 || attribute.is_reason() => Aggregation::Mean,
         Summary::State => Aggregation::State,
         Summary::Counter => Aggregation::Counter,
-        Summary::Balance => Aggregation::Balance,
+        Summary::Balance | Summary::Amount => Aggregation::Balance,
         Summary::Decibel => Aggregation::Decibel,
         Summary::Direction => Aggregation::Direction { minimum: attribute.minimum.unwrap_or(0.0) },
     }

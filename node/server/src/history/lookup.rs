@@ -1,8 +1,10 @@
 //! Runs a query on the files of one replica, using what the catalog and the shard know about each series. This does
 //! blocking I/O.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
+use kvarter_actors::formula::is_kept_series;
 use kvarter_actors::{Attribute, Catalog, Class, Kind};
 use kvarter_api::v1::TwinHistory;
 use kvarter_control::kinds::connector;
@@ -94,7 +96,9 @@ impl<'a> Lookup<'a> {
     }
 
     pub(super) fn run(mut self) -> Result<LookupOutcome, SearchError> {
-        self.policy.hide_summaries(&mut self.store, self.replica, self.series.iter().map(|series| series.device))?;
+        // A released total tells of no single household, even if its building is about people.
+        let of_devices = self.series.iter().filter(|series| !is_kept_series(series.attribute));
+        self.policy.hide_summaries(&mut self.store, self.replica, of_devices.map(|series| series.device))?;
         let is_excerpt = self.query.excerpt_from_us.is_some();
         let attributes = self.catalog.kinds().flat_map(|kind| &kind.attributes);
         let personal: Vec<&str> = attributes.filter(|it| it.is_personal()).map(|it| it.name.as_str()).collect();
@@ -120,12 +124,16 @@ impl<'a> Lookup<'a> {
         for (index, subject) in subjects.iter_mut().enumerate() {
             subject.stale_after_us = self.stale_after_us(index, subject);
         }
+        let import_ids = BTreeSet::from_iter(self.query.import_ids.iter().cloned());
         let all = ManySeries {
             store: &self.store,
             series: &self.series,
             recent: &self.recent,
             undone_imports: &self.undone_imports,
-            claim: &|index, row| claims[index].as_ref().is_none_or(|claim| claim.take(row)),
+            claim: &|index, row| {
+                (import_ids.is_empty() || row.is_kept_by_imports(&import_ids))
+                    && claims[index].as_ref().is_none_or(|claim| claim.take(row))
+            },
             is_cancelled: self.is_cancelled,
         };
         let find = |index: usize, search: Search<'_>| self.find(&subjects[index], search);
@@ -301,7 +309,8 @@ impl<'a> Subject<'a> {
         let kind: Option<&Kind> = catalog.kind(&wanted.kind).map(AsRef::as_ref);
         let attribute = kind.and_then(|kind| kind.attribute_named(series.attribute));
         let erased = &catalog.erasures().spans;
-        Self { series, kind, attribute, is_registered: true, is_lasting: false, stale_after_us: None, erased }
+        let is_lasting = is_kept_series(series.attribute);
+        Self { series, kind, attribute, is_registered: true, is_lasting, stale_after_us: None, erased }
     }
 
     /// The time of the earliest row that can change the answer.

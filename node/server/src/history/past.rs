@@ -89,8 +89,14 @@ impl Past {
         self.names.last().expect("a twin has a name")
     }
 
+    /// Whether all rows from `from_us` on are under the last name.
+    pub(crate) fn has_only_last_name(&self, from_us: i64) -> bool {
+        self.joined_until_us <= from_us
+    }
+
     /// Whether `query` needs more than the rows under the last name.
     pub(crate) fn needs_join(&self, query: &HistoryQuery, catalog: &Catalog) -> bool {
-        self.joined_until_us > i64::MIN && Subject::of(self.last(), catalog).earliest_us(query) < self.joined_until_us
+        self.joined_until_us > i64::MIN
+            && !self.has_only_last_name(Subject::of(self.last(), catalog).earliest_us(query))
     }
 }

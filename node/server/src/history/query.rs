@@ -8,7 +8,7 @@ use kvarter_actors::City;
 use kvarter_actors::message::{Failure, FailureReason};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
-use kvarter_history::{Search, SearchError, WithdrawnReadings};
+use kvarter_history::{Search, SearchError};
 use tokio::time::timeout;
 use tokio_util::sync::CancellationToken;
 use tonic::Status;
@@ -208,8 +208,7 @@ impl History {
         };
         let cancelled = CancellationToken::new();
         let _cancel_when_dropped = cancelled.clone().drop_guard();
-        let only_ids = query.import_ids.iter().cloned().collect();
-        let undone_imports = WithdrawnReadings { only_ids, ..replica.undone_imports()? };
+        let undone_imports = replica.undone_imports()?;
         let languages = self.0.languages;
         let (searched, query) = (Arc::clone(replica), query.clone());
         let work = move || {

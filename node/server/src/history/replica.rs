@@ -131,11 +131,7 @@ impl Replica {
     /// Returns the imports that were undone in this shard and the erased spans, or `None` if the replica is gone.
     pub(super) fn undone_imports(&self) -> Option<WithdrawnReadings> {
         let erased = Some(Arc::clone(&self.city.catalog().borrow().erasures().spans));
-        Some(WithdrawnReadings {
-            ids: self.city.view(self.shard)?.state.undone_imports(),
-            erased,
-            ..Default::default()
-        })
+        Some(WithdrawnReadings { ids: self.city.view(self.shard)?.state.undone_imports(), erased })
     }
 
     /// Changes the replica's files on a thread for blocking work. Returns `None` if `change` panicked or the node is

@@ -1,5 +1,5 @@
 //! Converts facts into history rows. Personal attributes are left out, and so are the lease renewals of edge parts (the
-//! components that `kvarter edge` runs, such as connectors). Pure.
+//! components that `kvarter edge` runs, such as connectors) and the results of formulas. Pure.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};
@@ -194,7 +194,8 @@ impl EntryRows<'_> {
             let attribute = self.catalog.kind(kind)?.attribute(AttributeNumber::from_message(attribute)?)?;
             let is_renewed = RENEWED.iter().any(|key| key.kind == kind && key.name == attribute.name);
             let names = Series { device: self.state.name_at(number, self.position)?, attribute: &attribute.name };
-            (!attribute.is_personal() && !is_renewed).then_some((names, self.state.id_of(number)))
+            let is_kept = !attribute.is_personal() && !attribute.is_computed() && !is_renewed;
+            is_kept.then_some((names, self.state.id_of(number)))
         })
     }
 }

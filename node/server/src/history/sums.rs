@@ -2,6 +2,7 @@
 //! report needs are kept as daily sums, and the measurements of devices are kept as summaries. Pure.
 
 use jiff::Timestamp;
+use kvarter_actors::formula::is_kept_series;
 use kvarter_actors::{Attribute, CITY, Catalog, Class, Kind, READINGS_HEARD, TimeZone, completeness_of};
 use kvarter_control::{BASELINE, GAIN_METRICS, POSSIBLE_GAIN_METRICS};
 use kvarter_conventions::counter::Source;
@@ -15,7 +16,12 @@ const RETIREMENTS: Lasting = Lasting { aggregation: Aggregation::State, range: f
 
 /// Returns how a series of a service is reduced to one value per day when its readings expire, or `None` if it is just
 /// deleted. The service is recognised by its twin's name, so that retired services are included.
+/// The summaries of released totals are kept in the same way.
 pub(super) fn lasting(catalog: &Catalog, series: Series<'_>) -> Option<Lasting> {
+    if is_kept_series(series.attribute) {
+        // This aggregation keeps the last row of each day.
+        return Some(Lasting { aggregation: Aggregation::Balance, ..RETIREMENTS });
+    }
     let (district, service) = series.device.split_once('/')?;
     let kind = catalog.kind(&service.replace('-', "_")).filter(|kind| kind.class == Class::Service)?;
     let name = series.attribute;

@@ -116,6 +116,27 @@ async fn an_erased_value_leaves_the_log_and_the_checkpoints_of_a_quiet_shard() {
 }
 
 #[tokio::test(start_paused = true)]
+async fn a_renamed_copy_is_named_until_it_can_be_listed_and_then_loses_the_readings() {
+    let town = start(1).await;
+    let node = &town.cluster.nodes[0];
+    let renamed = Path::new(&node.machine.config.history.copy_to).join("old").join(folder(shard(node)));
+    fs::create_dir_all(&renamed).unwrap();
+    let [file, unfinished, unreadable] = ["a.parquet", "b.parquet#1", "c.parquet"].map(|name| renamed.join(name));
+    for path in [&file, &unfinished] {
+        fs::copy(own_file(node), path).unwrap();
+    }
+    std::os::unix::fs::symlink(&unreadable, &unreadable).unwrap();
+
+    erase(town.api(ADMIN), &town.old, [None, None]).await.unwrap();
+    sleep(Duration::from_secs(20)).await;
+    assert_eq!(node.files_not_erased(), ["old"]);
+
+    fs::remove_file(unreadable).unwrap();
+    sleep(NEXT_PASS).await;
+    assert_eq!((readings(&file, FIRST), unfinished.exists(), node.files_not_erased()), (0, false, Vec::new()));
+}
+
+#[tokio::test(start_paused = true)]
 async fn a_copy_that_the_store_does_not_replace_is_kept_and_named_and_clean_files_are_not_read_again() {
     let town = start(1).await;
     let node = &town.cluster.nodes[0];

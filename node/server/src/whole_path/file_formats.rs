@@ -33,7 +33,7 @@ async fn formats(node: &SimulatedNode) -> Vec<Format> {
     formats
 }
 
-async fn start_held() -> SimulatedCluster {
+pub(super) async fn start_held() -> SimulatedCluster {
     let grants = ["admin=client:admin"];
     let mut town = Box::pin(SimulatedCluster::start_release(VERSION_MIN, 1, 1, Instant::now(), &grants)).await;
     town.nodes[0].city.hold_upgrade().await.unwrap();

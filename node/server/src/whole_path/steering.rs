@@ -44,6 +44,7 @@ const DENIED: &str = "AccessService/GrantRole AccessService/RevokeRole AccessSer
     ConnectorService/ClaimDevices ConnectorService/YieldDevices ConnectorService/DeclarePoints \
     ConnectorService/RecordPlants ConnectorService/ConfirmPlants \
     ConnectorService/DeclareMissingInputs DeviceGateway/Connect HistoryService/UpdateSummaryPolicy \
+    FormulaService/ReleaseFormula \
     OrderService/StartOrder OrderService/HaltOrder OrderService/UndoOrder PageService/CreatePersonalLink \
     ScheduleService/PutSchedule ScheduleService/PauseSchedule ScheduleService/RemoveSchedule ServiceSteps/StepService";
 
@@ -111,6 +112,8 @@ fn attempts(pump: &str, kind: &Json) -> Vec<(&'static str, Json, Code)> {
             Code::InvalidArgument,
         ),
         ("TrialService/StopTrial", json!({"name": "quay/flood"}), Code::NotFound),
+        tried("FormulaService/PutFormula", json!({"formula": {"name": "twice", "kind": "pump", "text": "flow * 2"}})),
+        tried("FormulaService/RemoveFormula", json!({"name": "twice"})),
         ("RotaService/PutRota", json!({"rota": {"name": "water"}}), Code::InvalidArgument),
         ("RotaService/RemoveRota", json!({"name": "water"}), Code::NotFound),
         tried("ClusterAdmin/NotePortalStore", json!({})),
@@ -210,8 +213,8 @@ impl Town {
         let read = self.call(ADMIN, "TwinService/GetTwin", &json!({"name": name(pump)})).await;
         let mut twin = read.unwrap_or_default()["twin"].take();
         // A Modbus device's address is in its properties, so the id of a new sensor redirects nothing.
-        if pump == "modbus" {
-            twin["binding"]["address"].take();
+        if let Some(binding) = twin["binding"].as_object_mut().filter(|_| pump == "modbus") {
+            binding.retain(|field, _| !["address", "addressTime", "earlierAddresses"].contains(&field.as_str()));
         }
         let device = &twin["device"];
         let kind = self.must(ADMIN, "KindService/GetKind", json!({"name": "pump"})).await;

@@ -42,7 +42,6 @@ use crate::plan::Counts;
 use crate::sheet::DecimalMark;
 use crate::value;
 use columns::Mapping;
-pub(crate) use dev_eui::DEV_EUI_LABEL;
 pub use export::Export;
 pub(crate) use heading::{Heading, plain};
 pub use inventory::{InventoryFile, read_inventory};

@@ -40,6 +40,7 @@ mod sections;
 mod series;
 mod statements;
 mod subject;
+mod survey;
 mod table;
 #[cfg(test)]
 mod tests;
@@ -148,8 +149,8 @@ impl ReadingsOptions {
     pub async fn import(&self, client: &Client, file: &Path, dry_run: bool) -> anyhow::Result<(Json, String)> {
         let sheet = self.open(file)?;
         let now = time::city_now(client).await?;
-        let devices = Devices::list(client, self.district.clone()).await?;
-        let mut table = Table::read(&sheet, self, &devices, &now)?;
+        let mut devices = Devices::new(client, self.district.as_ref(), None).await?;
+        let mut table = devices.read_with(client, |devices| Table::read(&sheet, self, devices, &now)).await?;
         let continued = exchanges::continue_counts(client, &mut table, &devices, self.counts).await?;
         table.counters.extend(continued);
         let mut report = Report::new(&sheet, table, dry_run);

@@ -1,9 +1,10 @@
-//! Tables in the files that people and spreadsheets save: CSV with any separator, and workbooks.
+//! Tables in the files that people and spreadsheets save: CSV with any separator, and workbooks. Both may be compressed.
 //!
 //! [`Sheet`] finds the header and reads the rows as text, and [`Numbers`] reads the numbers among them. [`Writer`]
 //! writes CSV that spreadsheets and `Sheet` read back unchanged. The meaning of columns is up to each command.
 
 mod numbers;
+mod packing;
 mod parts;
 mod source;
 #[cfg(test)]
@@ -22,6 +23,7 @@ use kvarter_conventions::text::Encoding;
 
 pub(crate) use numbers::rounded;
 pub use numbers::{DecimalMark, Numbers, is_scientific};
+pub use packing::{is_checksum, is_container, is_out_of_space, unpacked};
 pub(crate) use parts::{PartHead, Parts};
 pub use source::Rows;
 use source::Source;
@@ -33,6 +35,13 @@ use crate::remark::{self, Remark};
 
 /// The header is among the first rows that are not empty; titles may precede it.
 pub(crate) const TITLE_ROWS_MAX: usize = 20;
+/// The size of a delivered file, and of any file when it is unpacked. A day of hourly values from 200,000 meters fits,
+/// with up to 110 bytes in a row.
+pub const FILE_BYTES_MAX: u64 = 512 << 20;
+/// A row is held in memory as a whole, with up to 16 bytes for each of its separators.
+const ROW_BYTES_MAX: u64 = 3 << 20;
+/// A file may have a column for each device.
+const COLUMNS_MAX: usize = 100_000;
 /// Headings that an error quotes.
 const HEADINGS_SHOWN_MAX: usize = 12;
 
@@ -265,6 +274,10 @@ pub fn is_garbled_utf_8(path: &Path, encoding: Encoding) -> anyhow::Result<bool>
     }
     let length = |content: Content| std::io::copy(&mut content.text(), &mut std::io::sink()).ok();
     Ok(length(as_utf_8) != length(Content::open(path, encoding)?))
+}
+
+fn too_large(cause: impl fmt::Display) -> Remark {
+    remark::damaged(format!("it is too large when it is unpacked, since {cause}"))
 }
 
 fn quoted(names: &[String]) -> String {

@@ -36,6 +36,8 @@ pub struct OauthCredentials {
     pub secret_file: PathBuf,
     /// If it is empty, the request names no scope.
     pub scope: String,
+    /// The API that the token is for. RFC 6749 lacks this parameter, but providers such as Auth0 require it.
+    pub audience: Option<String>,
     /// Whether the id and the secret are sent by HTTP Basic authentication, instead of in the form.
     pub uses_basic: bool,
 }
@@ -122,6 +124,7 @@ impl OauthClient {
         if !scope.is_empty() {
             form.append_pair("scope", scope);
         }
+        form.extend_pairs(self.credentials.audience.iter().map(|audience| ("audience", audience)));
         form.finish()
     }
 

@@ -1,7 +1,8 @@
 //! The city's records as clients read and write them, and the conversion between public messages and the model. Pure.
 //!
 //! Start at [`Record`] and [`set`]. Names, types and [`rows`] are generated from the [`kinds`]; each record's rules are
-//! in its module. [`titles`] and [`sentences`] word them for people. The services that act on records are in `actors/services`.
+//! in its module. [`lookup`] says which device an address means.
+//! [`titles`] and [`sentences`] word them for people. The services that act on records are in `actors/services`.
 
 mod advice;
 pub mod alarm;
@@ -14,6 +15,7 @@ pub mod incident;
 pub mod input_check;
 pub mod link;
 pub mod list_preview;
+pub mod lookup;
 pub mod parts;
 pub mod plan;
 mod record;

@@ -243,6 +243,20 @@ fn rules_of_the_town() -> Vec<Rule> {
     ]
 }
 
+fn rules_of_formulas() -> Vec<Rule> {
+    let unknown = r#"{"formula": {"name": "none", "kind": "noise", "text": "nothing"}}"#;
+    let no_formula =
+        |method, roles| rule(method, roles, r#"{"name": "none"}"#).answers(Code::NotFound, "there is no formula");
+    vec![
+        rule("FormulaService/ListFormulas", ANY_READERS, "{}"),
+        rule("FormulaService/ListFormulaInputs", READERS, r#"{"name": "TWIN"}"#),
+        rule("FormulaService/PreviewFormula", ANY_READERS, unknown),
+        rule("FormulaService/PutFormula", "engineer admin", unknown).answers(Code::InvalidArgument, "has no attribute"),
+        no_formula("FormulaService/RemoveFormula", "engineer admin"),
+        no_formula("FormulaService/ReleaseFormula", "admin").for_whole_city(),
+    ]
+}
+
 fn rules_of_moves() -> Vec<Rule> {
     let rename = r#"{"moves": [{"name": "TWIN", "newName": "TWIN-b"}], "dryRun": true}"#;
     vec![
@@ -276,6 +290,7 @@ fn rules_of_connectors() -> Vec<Rule> {
     vec![
         rule("ConnectorService/BindDevices", "engineer admin", unbind).answers(Code::Ok, "BINDING_STATE_DONE"),
         rule("ConnectorService/GetBindingRevision", "gateway admin", "{}").answers(Code::Ok, "hasBindings"),
+        rule("ConnectorService/FindDevices", ANY_READERS, r#"{"addresses": [{"id": "24e124713d320001"}]}"#),
         rule("ConnectorService/FindSensors", "gateway engineer admin", r#"{"ids": ["24e124713d320001"]}"#),
         rule("ConnectorService/YieldDevices", "gateway admin", lost).answers(Code::Ok, "BINDING_STATE_DONE"),
         rule("ConnectorService/DeclarePoints", "gateway admin", own).answers(Code::Ok, "claim it first"),
@@ -403,6 +418,7 @@ async fn each_method_serves_its_roles_and_hides_foreign_twins() {
         rules_of_schedules(),
         rules_of_rotas(),
         rules_of_the_town(),
+        rules_of_formulas(),
         rules_of_moves(),
         rules_of_trials(),
         rules_of_connectors(),

@@ -2,6 +2,7 @@
 //!
 //! The scenarios mostly wait, so they run side by side on one node, each in districts of its own. Every connector has
 //! the role `gateway` only for its own district, unless its scenario says otherwise.
+mod addresses;
 mod handovers;
 
 use std::path::PathBuf;

@@ -113,6 +113,10 @@ impl Peer for Fans {
         self.school.behave(Quirks::default()).unwrap();
     }
 
+    fn registers_devices(&self) -> bool {
+        false
+    }
+
     fn flow_length(&self) -> u32 {
         1
     }

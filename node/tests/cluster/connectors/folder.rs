@@ -8,6 +8,7 @@ use std::path::{Path, PathBuf};
 
 use kvarter_api::DeviceName;
 use kvarter_api::v1::Device;
+use kvarter_testing::eventually;
 
 use super::case::DISTRICT;
 use super::peer::{Flaw, LAMPS, Peer, Traffic, Uplink, lamp};
@@ -46,7 +47,10 @@ impl Peer for Supplier {
         ["files", "--folder", self.folder().to_str().unwrap(), "--settle", "100ms"].map(str::to_owned).into()
     }
 
-    /// This connector registers no devices.
+    fn registers_devices(&self) -> bool {
+        false
+    }
+
     async fn set_up(&self, cluster: &ProcessCluster) {
         let device = |index| Device {
             name: DeviceName::new(DISTRICT, &lamp(&self.dir, index)).unwrap().to_string(),
@@ -65,6 +69,15 @@ impl Peer for Supplier {
             fs::write(self.folder().join(format!("{number}.csv")), content).unwrap();
         }
         self.put_away("done").iter().any(|name| name.starts_with(&format!("{number}.")))
+    }
+
+    /// Returns when the connector has put the file away.
+    async fn send_from(&self, id: &str, value: u8) {
+        let time = Uplink::measured(id, value).time;
+        let file = self.folder().join(format!("{id}-{value}.csv"));
+        fs::write(self.dir.join("upload"), format!("device,time,activePower\n{id},{time},{value}\n")).unwrap();
+        fs::rename(self.dir.join("upload"), &file).unwrap();
+        eventually(format!("{} is put away", file.display()), async || !file.exists()).await;
     }
 
     async fn send_bad(&self, flaw: Flaw) -> &'static str {

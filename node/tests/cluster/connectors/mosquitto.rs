@@ -269,10 +269,7 @@ impl Plants for Mosquitto {
     }
 
     async fn measure(&self, id: &str, value: u8) {
-        let mut uplink = Uplink::now(id, json!({ "activePower": value }));
-        // Two readings of one second need different times, or the second one counts as a repeat.
-        uplink.time = jiff::Timestamp::from_microsecond(Ports::system().clock.now().0).unwrap().to_string();
-        assert!(self.publish_uplink(&uplink).await);
+        assert!(self.publish_uplink(&Uplink::measured(id, value)).await);
     }
 
     async fn order(&self, id: &str) -> Option<f64> {

@@ -1,4 +1,6 @@
 //! A utility's nightly files reach a town through a folder: once each, whatever happens to them or to the connector.
+mod bad_files;
+
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
 use std::fs;
@@ -12,7 +14,7 @@ use kvarter_local::start_logged;
 use prost_types::Timestamp;
 use serde_json::Value as Json;
 use tempfile::TempDir;
-use tokio::process::Child;
+use tokio::process::{Child, Command};
 
 use super::peer::{CONNECTOR_LOG, read_log};
 use crate::test_harness::{ProcessCluster, kvarter};
@@ -51,7 +53,10 @@ impl Town {
     }
 
     fn connect(&self, options: &[&str]) -> Child {
-        let mut command = kvarter();
+        self.connect_with(kvarter(), options)
+    }
+
+    fn connect_with(&self, mut command: Command, options: &[&str]) -> Child {
         command.args(["connect", "files", "--district", "schools", "--name", "heat", "--settle", "100ms"]);
         command.arg("--folder").arg(self.path("")).arg("--profile").arg(self.dir.path().join("client.toml"));
         start_logged(command.args(options), &self.dir.path().join(CONNECTOR_LOG)).unwrap()

@@ -62,6 +62,31 @@ pub(super) trait Peer {
         "activePower"
     }
 
+    /// The kind of its devices, unless they are [plants](Self::plants).
+    fn kind(&self) -> &'static str {
+        "luminaire"
+    }
+
+    /// Whether the connector registers a device at its first message.
+    fn registers_devices(&self) -> bool {
+        true
+    }
+
+    /// The id of the source's device, if it has only one.
+    fn only_device(&self) -> Option<&'static str> {
+        None
+    }
+
+    /// The last part of the name that the connector gives to a device.
+    fn device_name(&self, id: &str) -> String {
+        self.plants().map_or_else(|| id.to_owned(), |plants| plants.name(id))
+    }
+
+    /// Lets the device `id` report `value` with the present time. The connector may refuse it.
+    async fn send_from(&self, id: &str, value: u8) {
+        self.plants().expect("it has plants").measure(id, value).await;
+    }
+
     fn dimming(&self) -> Dimming {
         Dimming { attribute: "dimmingLevel", command: "set_level", argument: "level" }
     }
@@ -125,6 +150,12 @@ impl Uplink {
     pub(super) fn now(device: &str, fields: Json) -> Self {
         let time = Timestamp { seconds: Ports::system().clock.now().0 / 1_000_000, nanos: 0 }.to_string();
         Self { lamp: device.to_owned(), time, fields, is_cut_off: false }
+    }
+
+    /// A new power. Its time has microseconds, since the second of two readings with one time counts as a repeat.
+    pub(super) fn measured(device: &str, power: u8) -> Self {
+        let time = jiff::Timestamp::from_microsecond(Ports::system().clock.now().0).unwrap().to_string();
+        Self { time, ..Self::now(device, json!({ "activePower": power })) }
     }
 
     /// With a part of the reason for its refusal. Each flaw has a lamp of its own.

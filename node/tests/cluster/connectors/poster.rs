@@ -2,6 +2,7 @@
 use std::cell::Cell;
 use std::path::{Path, PathBuf};
 
+use kvarter_testing::eventually;
 use serde_json::{Value as Json, json};
 use tokio::io::{AsyncBufReadExt as _, AsyncWriteExt as _, BufReader};
 use tokio::net::TcpStream;
@@ -102,6 +103,16 @@ impl Peer for Poster {
                 matches!(status, Some(201 | 204))
             }
         }
+    }
+
+    fn device_name(&self, id: &str) -> String {
+        if self.is_ngsi_ld { format!("urn-ngsi-ld-streetlight-{id}") } else { id.to_owned() }
+    }
+
+    async fn send_from(&self, id: &str, value: u8) {
+        let uplink = Uplink::measured(id, value);
+        let is_answered = async || self.post(&uplink).await.is_some_and(|status| status != 503);
+        eventually(format!("a message of {id} is answered"), is_answered).await;
     }
 
     async fn send_bad(&self, flaw: Flaw) -> &'static str {

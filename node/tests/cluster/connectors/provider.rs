@@ -22,6 +22,8 @@ struct Format {
     /// A part of the request for the numbered dataset.
     dataset: &'static str,
     answer: fn(value: &Json) -> Json,
+    device: &'static str,
+    kind: &'static str,
     attribute: &'static str,
     /// A part of the reason for refusing an answer whose values have the wrong type.
     wrong_type: &'static str,
@@ -36,6 +38,8 @@ const ENERGINET: Format = Format {
         let record = |time: String| json!({ "TimeUTC": time.trim_end_matches('Z'), "DayAheadPriceEUR": price });
         json!({ "records": times(900).map(record).collect::<Json>() })
     },
+    device: "prices",
+    kind: "electricity_price",
     attribute: "price",
     wrong_type: "invalid type",
     unknown_fields: "missing field `records`",
@@ -48,6 +52,8 @@ const MET: Format = Format {
         let step = |time| json!({ "time": time, "data": { "instant": { "details": { "air_temperature": degrees } } } });
         json!({ "properties": { "timeseries": times(3_600).map(step).collect::<Json>() } })
     },
+    device: "weather-forecast",
+    kind: "weather",
     attribute: "temperature",
     wrong_type: "the answer has no forecast",
     unknown_fields: "it has no `properties.timeseries`",
@@ -100,6 +106,10 @@ impl Peer for Provider {
         self.offer(number)
     }
 
+    async fn send_from(&self, _id: &str, value: u8) {
+        self.offer(value.into());
+    }
+
     async fn send_bad(&self, flaw: Flaw) -> &'static str {
         let (answer, reason) = match flaw {
             Flaw::NotJson => ("<html>".to_owned(), "expected value"),
@@ -121,6 +131,14 @@ impl Peer for Provider {
 
     fn flow_length(&self) -> u32 {
         1
+    }
+
+    fn kind(&self) -> &'static str {
+        self.format.kind
+    }
+
+    fn only_device(&self) -> Option<&'static str> {
+        Some(self.format.device)
     }
 
     fn attribute(&self) -> &'static str {

@@ -113,6 +113,10 @@ impl Peer for Pumps {
         self.reply_with(ModbusReply::Normal);
     }
 
+    fn registers_devices(&self) -> bool {
+        false
+    }
+
     fn flow_length(&self) -> u32 {
         1
     }

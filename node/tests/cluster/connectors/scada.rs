@@ -113,6 +113,10 @@ impl Peer for Scada {
         self.offer(&self.first(), "Flow", 0.0);
     }
 
+    fn registers_devices(&self) -> bool {
+        false
+    }
+
     fn flow_length(&self) -> u32 {
         1
     }

@@ -41,12 +41,24 @@ pub(super) struct Vehicles {
     site: Site,
     timetable: PathBuf,
     /// By bus, the number and the time of its position.
-    positions: RefCell<BTreeMap<u32, (u32, i64)>>,
+    positions: RefCell<BTreeMap<String, (u32, i64)>>,
 }
 
 impl Vehicles {
     pub(super) async fn new(dir: &Path) -> Self {
         Self { site: Site::new("/positions").await, timetable: dir.join("gtfs"), positions: RefCell::default() }
+    }
+
+    /// Replaces the position of a bus, and returns whether that has been fetched.
+    fn offer(&self, bus: &str, number: u32) -> bool {
+        let now_s = Ports::system().clock.now().0 / 1_000_000;
+        let mut positions = self.positions.borrow_mut();
+        let (last, at_s) = positions.entry(bus.to_owned()).or_insert((number, now_s));
+        if *last != number {
+            *last = number;
+            *at_s = now_s.max(*at_s + 1);
+        }
+        self.site.offer(feed(positions.iter().map(|(bus, (number, at_s))| entity(bus, *number, *at_s))))
     }
 }
 
@@ -62,15 +74,15 @@ fn feed(entities: impl IntoIterator<Item = Vec<u8>>) -> Vec<u8> {
 }
 
 /// With more values than a node remembers of a device, so that the connector itself has to recognise a repeat.
-fn entity(bus: u32, number: u32, at_s: i64) -> Vec<u8> {
+fn entity(bus: &str, number: u32, at_s: i64) -> Vec<u8> {
     let mut position = Vec::new();
     for (tag, value) in [(1, 56.155), (2, 10.2), (3, 1.0), (5, 8.0)] {
         float::encode(tag, &value, &mut position);
     }
     double::encode(4, &(f64::from(number) * 1e3), &mut position);
-    let mut vehicle = [field(1, field(1, "t")), field(2, position), field(8, field(1, bus.to_string()))].concat();
+    let mut vehicle = [field(1, field(1, "t")), field(2, position), field(8, field(1, bus))].concat();
     int64::encode(5, &at_s, &mut vehicle);
-    [field(1, bus.to_string()), field(4, vehicle)].concat()
+    [field(1, bus), field(4, vehicle)].concat()
 }
 
 #[tonic::async_trait(?Send)]
@@ -92,14 +104,11 @@ impl Peer for Vehicles {
     }
 
     async fn send(&self, number: u32) -> bool {
-        let now_s = Ports::system().clock.now().0 / 1_000_000;
-        let mut positions = self.positions.borrow_mut();
-        let (last, at_s) = positions.entry(number % BUSES).or_insert((number, now_s));
-        if *last != number {
-            *last = number;
-            *at_s = now_s.max(*at_s + 1);
-        }
-        self.site.offer(feed(positions.iter().map(|(bus, (number, at_s))| entity(*bus, *number, *at_s))))
+        self.offer(&(number % BUSES).to_string(), number)
+    }
+
+    async fn send_from(&self, id: &str, value: u8) {
+        self.offer(id, value.into());
     }
 
     async fn send_bad(&self, flaw: Flaw) -> &'static str {
@@ -123,6 +132,14 @@ impl Peer for Vehicles {
 
     fn flow_length(&self) -> u32 {
         BUSES
+    }
+
+    fn kind(&self) -> &'static str {
+        "bus"
+    }
+
+    fn device_name(&self, id: &str) -> String {
+        format!("bus-{id}")
     }
 
     fn attribute(&self) -> &'static str {

@@ -27,6 +27,14 @@ impl Vendor {
         std::fs::write(dir.join("lamps.yaml"), "kind: luminaire\neach: /rows\n").unwrap();
         Self { site: Site::new("/lamps").await, dir: dir.to_owned(), rows: RefCell::default() }
     }
+
+    /// Replaces the row of a lamp, and returns whether that has been fetched.
+    fn offer(&self, Uplink { lamp, time, fields, .. }: Uplink) -> bool {
+        let row = json!({ "id": lamp, "time": time, "activePower": fields["activePower"] });
+        let mut rows = self.rows.borrow_mut();
+        rows.insert(lamp, row);
+        self.site.offer(json!({ "rows": Vec::from_iter(rows.values()) }).to_string())
+    }
 }
 
 #[tonic::async_trait(?Send)]
@@ -39,11 +47,11 @@ impl Peer for Vendor {
     }
 
     async fn send(&self, number: u32) -> bool {
-        let uplink = Uplink::numbered(&self.dir, number);
-        let row = json!({ "id": uplink.lamp, "time": uplink.time, "activePower": number });
-        let mut rows = self.rows.borrow_mut();
-        rows.insert(uplink.lamp, row);
-        self.site.offer(json!({ "rows": Vec::from_iter(rows.values()) }).to_string())
+        self.offer(Uplink::numbered(&self.dir, number))
+    }
+
+    async fn send_from(&self, id: &str, value: u8) {
+        self.offer(Uplink::measured(id, value));
     }
 
     async fn send_bad(&self, flaw: Flaw) -> &'static str {

@@ -10,7 +10,7 @@ pub(super) struct Use {
     pub(super) quarters: Range<i32>,
     pub(super) amount: f64,
     pub(super) is_estimated: bool,
-    /// It was measured, or is a part of a measured amount.
+    /// Whether the amount was measured, or is a part of a measured amount.
     pub(super) is_certain: bool,
 }
 

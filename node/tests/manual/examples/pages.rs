@@ -31,6 +31,7 @@ pages! {
     guide_citizen_reports: "node/docs/guide/citizen-reports.md",
     guide_clocks: "node/docs/guide/clocks.md",
     guide_compare: "node/docs/guide/compare.md",
+    guide_formulas: "node/docs/guide/formulas.md",
     guide_connectors: "node/docs/guide/connectors.md",
     guide_doctor: "node/docs/guide/doctor.md",
     guide_drivers: "node/docs/guide/drivers.md",

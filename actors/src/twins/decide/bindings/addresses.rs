@@ -11,21 +11,69 @@ use kvarter_conventions::{DEV_EUI_LABEL, ID_LABEL, TAG_LABEL, sensor_key};
 
 use super::ChangedBy;
 use super::handover::{check_new_address, check_old_address};
-use crate::message::{ConnectorBinding, DeviceRegistration, Failure, FailureReason, RegisterDevices};
+use crate::message::{ConnectorBinding, DeviceRegistration, EarlierAddress, Failure, FailureReason, RegisterDevices};
 use crate::twins::authorization::changed_address_property;
 use crate::twins::decide::Decider;
+use crate::version::ADDRESS_TIMES_VERSION;
 use crate::{DeviceNumber, Kind, TwinRef};
 
+/// The number of earlier addresses that a binding keeps, and their maximum length. Twins are stored in pages of bounded
+/// size.
+const EARLIER_ADDRESSES_MAX: usize = 4;
+const EARLIER_ADDRESS_BYTES_MAX: usize = 128;
+
 impl Decider<'_> {
+    /// Gives `binding` the earlier addresses of the device, so that a late reading finds the device of its time.
+    pub(super) fn date_address(&self, binding: &mut ConnectorBinding, twin: TwinRef<'_>, changed_by: ChangedBy) {
+        let present = twin.binding().cloned().unwrap_or_default();
+        binding.address_us = present.address_us;
+        binding.earlier_addresses = present.earlier_addresses;
+        if let ChangedBy::Backdating(time_us) = changed_by {
+            let replaced = binding.earlier_addresses.last_mut().filter(|last| last.until_us == present.address_us);
+            replaced.into_iter().for_each(|replaced| replaced.until_us = time_us.max(replaced.since_us));
+            binding.address_us = time_us;
+        }
+        let is_new = changed_by == ChangedBy::Others && !is_same_id(&present.address, &binding.address);
+        if !is_new || binding.has_tag() || !self.catalog.knows(ADDRESS_TIMES_VERSION) {
+            return;
+        }
+        binding.address_us = self.now.0;
+        if (1..=EARLIER_ADDRESS_BYTES_MAX).contains(&present.address.len()) {
+            let earlier = &mut binding.earlier_addresses;
+            earlier.push(EarlierAddress {
+                address: present.address,
+                since_us: present.address_us,
+                until_us: self.now.0,
+            });
+            earlier.drain(..earlier.len().saturating_sub(EARLIER_ADDRESSES_MAX));
+        }
+    }
+
+    /// Lets a bound device have had the id of its sensor as its address since `time_us`.
+    pub(in crate::twins::decide) fn backdate_address(&mut self, device: DeviceNumber, time_us: i64) {
+        let Some(twin) = self.scratch.device(device) else { return };
+        if let Some(binding) = twin.binding().filter(|binding| is_same_id(&binding.address, twin.sensor_id())) {
+            self.store_binding(device, Some(binding.clone()), ChangedBy::Backdating(time_us));
+        }
+    }
+
+    /// Returns what a device that is being retired keeps of its binding, so that its sender is not registered anew.
+    pub(in crate::twins::decide) fn last_binding(&self, device: DeviceNumber) -> Option<Box<ConnectorBinding>> {
+        let binding = self.scratch.device(device)?.binding().filter(|binding| !binding.has_tag())?;
+        let ConnectorBinding { connector, address, address_district, address_us, .. } = binding.clone();
+        let last = ConnectorBinding { connector, address, address_district, address_us, ..ConnectorBinding::default() };
+        self.catalog.knows(ADDRESS_TIMES_VERSION).then(|| Box::new(last))
+    }
+
     /// Gives a bound device the id of its new sensor as its address.
-    pub(in crate::twins::decide) fn follow_sensor(&mut self, device: DeviceNumber, id: &str) {
+    pub(in crate::twins::decide) fn follow_sensor(&mut self, device: DeviceNumber, id: &str, is_correction: bool) {
         let Some(twin) = self.scratch.device(device) else { return };
         let Some(binding) = twin.binding() else { return };
         // A connector that has yet to start finds the address itself, in the sensor or in the label of the tag.
         let is_left_to_connector = binding.address.is_empty() && twin.awaits_connector();
         let may_pass_tag_on = binding.has_tag() && binding.next.as_ref().is_some_and(|next| next.awaits_protocol());
         if !is_left_to_connector && !may_pass_tag_on && !is_same_id(&binding.address, id) {
-            self.readdress(device, id, "");
+            self.readdress(device, id, "", if is_correction { ChangedBy::Correction } else { ChangedBy::Others });
         }
     }
 
@@ -67,13 +115,13 @@ impl Decider<'_> {
         }
         let address = twin.labels().get(&label).cloned();
         if address.as_ref() != earlier_labels.get(&label) {
-            self.readdress(device, &address.unwrap_or_default(), &label);
+            self.readdress(device, &address.unwrap_or_default(), &label, ChangedBy::Others);
         }
     }
 
     /// Changes the address of a bound device, also for the connector that is about to get it. A tag never replaces
     /// the id of a sender, nor the other way round.
-    fn readdress(&mut self, device: DeviceNumber, address: &str, label: &str) {
+    fn readdress(&mut self, device: DeviceNumber, address: &str, label: &str, changed_by: ChangedBy) {
         let Some(binding) = self.scratch.device(device).and_then(TwinRef::binding) else { return };
         let is_tag = binding.has_tag() && !label.is_empty();
         let readdressed = |binding: &ConnectorBinding| {
@@ -83,7 +131,7 @@ impl Decider<'_> {
             ConnectorBinding { address: address.to_owned(), address_label: label.to_owned(), ..binding.clone() }
         };
         let next = binding.next.as_deref().map(|next| Box::new(readdressed(next)));
-        self.store_binding(device, Some(ConnectorBinding { next, ..readdressed(binding) }), ChangedBy::Others);
+        self.store_binding(device, Some(ConnectorBinding { next, ..readdressed(binding) }), changed_by);
     }
 }
 

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 
 use super::{Finding, Removal, contains_words, words};
 use crate::message::{EarlierLabels, EraseValues, ErasedValue, LabelErased, PastErasure};
-use crate::twins::identity::word_digests;
+use crate::twins::identity::{label_words, word_digest};
 use crate::{DeviceNumber, ShardState, TwinRef};
 
 /// Stands for the key of a replaced label, which its hash does not reveal. No label has such a key.
@@ -38,10 +38,18 @@ pub(super) fn find(state: &ShardState, request: &EraseValues) -> Vec<Finding> {
     found
 }
 
-/// A device whose earlier labels have all words of the text loses the hashes of all its earlier labels.
+/// The digests of `word` as it is, in lower case, in upper case, and with a capital. They differ for letters such as Ø.
+fn spellings(word: &str) -> [u32; 4] {
+    let (first, rest) = word.split_at(word.ceil_char_boundary(1));
+    let capitalised = first.to_uppercase() + &rest.to_lowercase();
+    [word, &word.to_lowercase(), &word.to_uppercase(), &capitalised].map(word_digest)
+}
+
+/// A device loses the hashes of all its earlier labels if one of them has the words of the text in a row.
 fn among_replaced(state: &ShardState, request: &EraseValues) -> Vec<Finding> {
-    let wanted = Vec::from_iter(word_digests(&request.text));
-    let has_words = |labels: &EarlierLabels| !wanted.is_empty() && wanted.iter().all(|it| labels.digests.contains(it));
+    let wanted = Vec::from_iter(label_words(&request.text).map(spellings));
+    let is_text = |digests: &[u32]| wanted.iter().zip(digests).all(|(word, digest)| word.contains(digest));
+    let has_words = |labels: &EarlierLabels| !wanted.is_empty() && labels.digests.windows(wanted.len()).any(is_text);
     let is_found = |name: &str, history: &[EarlierLabels]| {
         let repeats = |past: &&PastErasure| past.record == name && past.attributes.contains(&attribute(REPLACED));
         let erased_us = request.past.iter().filter(repeats).map(|past| past.time_us).max();

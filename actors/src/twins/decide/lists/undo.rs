@@ -110,6 +110,10 @@ impl Decider<'_> {
         for permitted in self.authorization(rights).check_registrations(&registrations) {
             permitted?;
         }
+        for change in changes.iter().filter(|change| self.reversal(change).retires) {
+            let twin = self.scratch.device_named(&change.name);
+            twin.map_or(Ok(()), |twin| self.authorization(rights).check_moved_member(twin, None))?;
+        }
         let mut listed = message::ImportsListed::default();
         for change in changes {
             let reversal = self.reversal(&change);

@@ -58,8 +58,8 @@ impl ContinuedCounter {
 
 impl Decider<'_> {
     /// Stores the starting counts of new and restarted meters, and removes the offsets of counters that their connector
-    /// continues. Returns for each reading whether it is from before an exchange, or `None` if no device in
-    /// `readings` ever had its sensor exchanged.
+    /// continues. Returns for each reading whether it must be rejected since it is from before an exchange, or `None` if
+    /// no device in `readings` ever had its sensor exchanged. A revision states what the old sensor has measured.
     pub(in crate::twins::decide) fn begin_counters(
         &mut self,
         request: &message::SubmitReadings,
@@ -73,7 +73,8 @@ impl Decider<'_> {
         let mut are_before_exchange = Vec::with_capacity(readings.len());
         for (row, reading) in readings.iter().enumerate() {
             // A swap later in the batch moves the exchange past the old meter's readings, which stay valid.
-            are_before_exchange.push(self.is_before_exchange(&reading));
+            let is_of_old_sensor = || request.revises(row) && self.fits_old_meter(&reading);
+            are_before_exchange.push(self.is_before_exchange(&reading) && !is_of_old_sensor());
             // A count that was revised downwards is no sign of another meter.
             if request.revises(row) {
                 continue;
@@ -86,6 +87,18 @@ impl Decider<'_> {
             }
         }
         Some(are_before_exchange)
+    }
+
+    /// Whether a reading from before the last exchange is no count, or one to which the old meter's last offset applies,
+    /// and which is not above its final count.
+    fn fits_old_meter(&self, reading: &Reading<'_>) -> bool {
+        let Some((sensor, (_, counter))) = self.sensor(reading.device).zip(self.counter_of(reading)) else {
+            return true;
+        };
+        let has_ended_since =
+            |earlier: &EarlierOffset| (reading.observed_us..sensor.exchanged_us).contains(&earlier.until_us);
+        !counter.earlier_offsets.iter().any(has_ended_since)
+            && reading.value.and_then(ValueRef::number).is_some_and(|count| count <= counter.old_count)
     }
 
     /// Stores the starting `count` of a new meter, unless it has one. `first` is the total that a delivery has for it.

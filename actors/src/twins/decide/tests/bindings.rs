@@ -1,5 +1,6 @@
 //! Tests that a bound device has one connector: who may claim it, attach it and change its binding, and what it survives.
 
+mod addresses;
 mod hidden_connectors;
 mod plants;
 mod steering;
@@ -497,7 +498,9 @@ fn an_exchange_changes_the_address_also_during_a_handover() {
     assert_eq!(shard.binding_of(PUMP).unwrap().address, "spare");
     assert!(shard.binding_revision() > revision);
     OLD.give_up(&mut shard, PUMP);
-    assert_eq!(shard.binding_of(PUMP), Some(ConnectorBinding { address: "spare".into(), ..NEW.owner() }));
+    let binding = shard.binding_of(PUMP).unwrap();
+    assert_eq!((binding.owner(), binding.address.as_str()), (NEW.owner(), "spare"));
+    assert_eq!(binding.earlier_addresses[0].address, ADDRESS);
 }
 
 #[test]

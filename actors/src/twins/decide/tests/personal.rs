@@ -343,7 +343,8 @@ fn an_erasure_removes_the_hash_of_a_replaced_label() {
         if is_retired {
             shard.ask(Request::RetireDevice(message::RetireDevice { name: "a/new".to_owned(), with_holds: false }));
         }
-        assert_eq!(erase(&mut shard, &ANNA.to_uppercase(), false), (1, 0));
+        assert_eq!(erase(&mut shard, "Anna Algade", false), (0, 0), "no single label had both words");
+        assert_eq!(erase(&mut shard, &ANNA.to_lowercase(), false), (1, 0));
         assert_eq!(erase(&mut shard, ANNA, true), (0, 0));
     }
 }

@@ -172,7 +172,7 @@ fn a_list_can_be_filtered_by_the_priority_and_holder_of_holds() {
 fn several_twins_are_read_at_once() {
     let shard = Shard::with_lamps(3);
     let names = ["a/lamp-2", "a/none", "a/lamp-0"].map(str::to_owned).to_vec();
-    let request = Request::ReadTwins(message::ReadTwins { names, consistency: None });
+    let request = Request::ReadTwins(message::ReadTwins { names, consistency: None, with_past: false });
     let Some(Reply::TwinsRead(read)) = reader(&shard).read(&request) else { panic!("no twins") };
     assert_eq!(read.twins.iter().map(|twin| twin.device).collect::<Vec<_>>(), [2, 0]);
     assert_eq!(read.age_ms, 40);
@@ -195,7 +195,11 @@ fn a_read_too_large_for_one_message_is_refused_and_a_smaller_one_succeeds() {
         }
     });
     let read = |names: &[String]| {
-        reader(&shard).read(&Request::ReadTwins(message::ReadTwins { names: names.to_vec(), consistency: None }))
+        reader(&shard).read(&Request::ReadTwins(message::ReadTwins {
+            names: names.to_vec(),
+            consistency: None,
+            with_past: false,
+        }))
     };
     let Some(Reply::Failure(failure)) = read(&names) else { panic!("it was not refused") };
     assert_eq!(failure.message, "1000 twins take more than 15728640 bytes: ask for fewer");

@@ -1,4 +1,4 @@
-//! Rounds of voting and their ballot boxes. Every caller here has an admin's rights.
+//! Rounds of voting and their ballot boxes. A caller has an admin's rights, unless a test names its role.
 
 use kvarter_conventions::time::{DAY, DAY_US};
 
@@ -99,6 +99,18 @@ fn only_the_portal_writes_ballots_and_results() {
     assert!(shard.state.device_named("city/round-new").is_none());
     shard.ask(register([device("city/idea-2", "idea")]));
     shard.assert_refused("city/idea-2", "status=funded", "only the count");
+}
+
+#[test]
+fn an_operator_closes_a_round_and_a_refusal_names_only_roles_that_would_help() {
+    let mut shard = voting();
+    let mut error = |role, request| shard.error_as(&[super::authorization::binding(role, None, None)], request);
+    let closing = || Request::PatchDesired(setting(ROUND, "status=closed"));
+    assert!(error("engineer", closing()).contains("the role operator or admin"));
+    assert!(error("engineer", register([record(ROUND, "idea_round", "status=closed")])).contains("operator or admin"));
+    assert!(error("crew", closing()).contains("the role operator, engineer, admin or portal,"));
+    assert!(error("crew", register([device("city/rota-a", "rota")])).contains("the role operator, engineer or admin,"));
+    assert_eq!(error("operator", closing()), "");
 }
 
 #[test]

@@ -95,6 +95,30 @@ fn without_counts_the_first_valid_reading_of_the_new_meter_continues_the_total()
 }
 
 #[test]
+fn a_revision_from_before_an_exchange_is_the_old_meters_unless_it_is_above_its_final_count() {
+    use crate::message::ReadingOutcome::{Rejected, Stored};
+
+    let mut shard = meter();
+    shard.ask(exchange("new", Some(102.0), Some(700.0)));
+    assert_eq!(super::revisions::revise(&mut shard, &[(SECOND_US, 701.0), (SECOND_US, 101.0)]), [Rejected, Stored]);
+    assert_eq!(total_after(&mut shard, 703.0), 105.0);
+}
+
+#[test]
+fn an_exchange_that_is_entered_late_counts_from_its_stated_time_unless_the_old_meter_has_reported_since() {
+    let mut shard = meter();
+    let last_us = shard.state.device_named(METER).unwrap().reported().next().unwrap().observed_us;
+    let at = |exchanged_us| {
+        let Request::ExchangeSensor(request) = exchange("new", Some(102.0), Some(0.0)) else { unreachable!() };
+        Request::ExchangeSensor(ExchangeSensor { exchanged_us, ..request })
+    };
+    assert!(shard.refusal(at(last_us - SECOND_US)).message.contains("has a reading from after that time"));
+    shard.ask(at(last_us));
+    let late = shard.submit(&[(0, 1, last_us - NOW_US + SECOND_US, ValueRef::Number(1.0))]);
+    assert_eq!((late.rejections.len(), total_after(&mut shard, 2.0)), (0, 104.0));
+}
+
+#[test]
 fn an_exchange_can_be_corrected_until_the_sensor_reports() {
     let mut shard = meter();
     shard.ask(exchange("typo", Some(112.0), None));

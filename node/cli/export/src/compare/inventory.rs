@@ -1,26 +1,25 @@
 //! Decides which rows a table has, and which meters count in each. Pure.
 //!
-//! A building's use is that of the meters whose `building` names it. A meter's use is part of that of the meters
-//! upstream of it. So it is subtracted from the building of the nearest such meter, and within one building it cancels
-//! out. A retired meter has lost its properties, and counts as a part of the meter that has taken its name.
+//! A building's use on a day is that of the meters whose `building` named it at the end of that day, with sub-meters as
+//! [`metering`] counts them. A meter that was retired without a record of its building counts as a part of the meter that has
+//! taken its name.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
 
 use anyhow::bail;
 use jiff::Timestamp;
-use kvarter_api::v1::{AttributeCondition, Comparison, FormerName, Twin, TwinFilter, Value};
+use jiff::civil::Date;
+use jiff::tz::TimeZone;
+use kvarter_api::v1::{AttributeCondition, Comparison, EarlierReference, FormerName, Twin, TwinFilter, Value};
 use kvarter_conventions::{district_before_merges, district_of_short, short};
 use kvarter_kit::arguments::labels;
 use kvarter_kit::time;
-use kvarter_records::kinds::electricity_meter;
+use kvarter_model::metering::{self, BUILDING, UPSTREAM};
 use kvarter_records::resolve;
 
 use super::question::{Question, RowSubject};
 use crate::history::NameOrId;
-
-/// The references that lead from a meter of any kind to its building and to its supply. Labels can stand in for them.
-pub(super) const BUILDING: &str = electricity_meter::BUILDING.key.name;
-const UPSTREAM: &str = electricity_meter::UPSTREAM.key.name;
 
 /// What a table needs to know about a meter, a building, or a device between two meters. All names are short ones.
 #[derive(Clone, Debug, Default)]
@@ -39,6 +38,18 @@ pub(super) struct Asset {
     /// The value of the property by which its use is divided.
     pub(super) divisor: Option<f64>,
     pub(super) is_retired: bool,
+    /// For a retired meter: the day after its last one.
+    pub(super) end_day: Option<Date>,
+    /// The oldest first.
+    pub(super) earlier_targets: Vec<EarlierTarget>,
+}
+
+/// What a reference of an asset has named before a day.
+#[derive(Clone, Debug)]
+pub(super) struct EarlierTarget {
+    pub(super) reference: String,
+    pub(super) target: Option<String>,
+    pub(super) end_day: Date,
 }
 
 /// The devices that the caller may read.
@@ -70,14 +81,20 @@ pub(super) struct RowLayout<'a> {
 /// The meters whose use makes up that of one row.
 pub(super) struct Formula<'a> {
     pub(super) subject: &'a Asset,
-    pub(super) added: Vec<&'a Asset>,
-    pub(super) subtracted: Vec<&'a Asset>,
+    pub(super) shares: Vec<Share<'a>>,
+}
+
+/// The days on which a meter's use is added to a row, or with the sign −1 subtracted from it.
+pub(super) struct Share<'a> {
+    pub(super) meter: &'a Asset,
+    pub(super) sign: f64,
+    pub(super) days: Range<Date>,
 }
 
 type ByName<'a> = BTreeMap<&'a str, &'a Asset>;
 
 impl Asset {
-    pub(super) fn of(twin: &Twin, per: Option<&str>) -> Self {
+    pub(super) fn of(twin: &Twin, per: Option<&str>, zone: &TimeZone) -> Self {
         let device = twin.device.clone().unwrap_or_default();
         let name = short(&device.name);
         let property = |key: &str| twin.value(key).and_then(Value::text).filter(|text| !text.is_empty());
@@ -86,6 +103,16 @@ impl Asset {
             Some(resolve(text, &name))
         };
         let merge_time = |former: &FormerName| former.end_time.filter(|_| former.merged).map(time::from_message);
+        // A meter counts on the day of its retirement, but a changed reference already has its new target.
+        let day = |time: prost_types::Timestamp| {
+            let day = time::from_message(time).to_zoned_datetime(zone.clone()).date();
+            if Some(time) == twin.retire_time { day.tomorrow().unwrap_or(day) } else { day }
+        };
+        let earlier_target = |earlier: &EarlierReference| EarlierTarget {
+            reference: earlier.attribute.clone(),
+            target: (!earlier.target.is_empty()).then(|| short(&earlier.target)),
+            end_day: day(earlier.end_time.unwrap_or_default()),
+        };
         let building = reference(BUILDING);
         let upstream = reference(UPSTREAM);
         Self {
@@ -98,9 +125,23 @@ impl Asset {
             upstream,
             divisor: per.and_then(|per| twin.value(per)?.number()),
             is_retired: twin.retire_time.is_some(),
+            end_day: twin.retire_time.map(day),
+            earlier_targets: twin.earlier_references.iter().map(earlier_target).collect(),
             labels: device.labels,
             name,
         }
+    }
+
+    /// What its `reference`, which is [`BUILDING`] or [`UPSTREAM`], named at the end of a day.
+    fn target_on(&self, reference: &str, day: Date) -> Option<&String> {
+        let earlier = self.earlier_targets.iter().find(|it| it.reference == reference && it.end_day > day);
+        let present = if reference == BUILDING { &self.building } else { &self.upstream };
+        earlier.map_or(present, |earlier| &earlier.target).as_ref()
+    }
+
+    /// Whether the building of a retired meter is known.
+    fn has_recorded_building(&self) -> bool {
+        self.earlier_targets.iter().any(|earlier| earlier.reference == BUILDING)
     }
 
     /// Its district without the merges since `time`. `None` stands for its present district.
@@ -123,9 +164,10 @@ fn by_name<'a>(assets: impl Iterator<Item = &'a Asset> + Clone) -> ByName<'a> {
 impl Inventory {
     /// The names of devices that supply a meter or a link, and are neither.
     pub(super) fn unknown_upstreams(&self) -> BTreeSet<String> {
-        let assets = self.meters.iter().chain(&self.links);
+        let assets = self.retired.iter().chain(&self.meters).chain(&self.links);
         let known = by_name(assets.clone());
-        let upstreams = assets.filter_map(|asset| asset.upstream.as_ref());
+        let earlier = assets.clone().flat_map(|asset| &asset.earlier_targets).filter(|it| it.reference == UPSTREAM);
+        let upstreams = assets.map(|asset| &asset.upstream).chain(earlier.map(|it| &it.target)).flatten();
         upstreams.filter(|name| !known.contains_key(name.as_str())).cloned().collect()
     }
 
@@ -137,24 +179,24 @@ impl Inventory {
         let mut layout = RowLayout { has_buildings: subject == RowSubject::Buildings, ..RowLayout::default() };
         if layout.has_buildings {
             layout.rows = self.building_rows();
-            layout.unassigned_count = ended.len();
+            layout.unassigned_count = ended.iter().filter(|meter| !meter.has_recorded_building()).count();
         } else {
             // History gives retired meters by their last names, so those with the same name share a row.
             let distinct: ByName<'_> = ended.into_iter().map(|meter| (meter.name.as_str(), meter)).collect();
             let meters = self.meters.iter().chain(distinct.into_values());
-            layout.rows =
-                meters.map(|meter| Formula { subject: meter, added: vec![meter], subtracted: Vec::new() }).collect();
+            let whole = |meter| vec![Share { meter, sign: 1.0, days: Date::MIN..Date::MAX }];
+            layout.rows = meters.map(|meter| Formula { subject: meter, shares: whole(meter) }).collect();
         }
         layout.select(question)?;
 
-        for meter in layout.rows.iter().flat_map(|row| row.added.iter().chain(&row.subtracted).copied()) {
-            if layout.places.insert(&meter.name, &meter.name).is_none() {
-                layout.meters.push(meter);
-            }
+        let mut seen = BTreeSet::new();
+        for Share { meter, .. } in layout.rows.iter().flat_map(|row| &row.shares) {
+            layout.places.insert(&meter.name, &meter.name);
+            layout.meters.extend(seen.insert((&meter.name, &meter.id)).then_some(*meter));
         }
         for retired in replaced {
             let successor = registered[retired.name.as_str()];
-            if layout.places.contains_key(successor.name.as_str()) {
+            if layout.places.contains_key(successor.name.as_str()) && !seen.contains(&(&retired.name, &retired.id)) {
                 layout.places.insert(&retired.name, &successor.name);
                 layout.meters.push(retired);
             }
@@ -164,48 +206,45 @@ impl Inventory {
 
     fn building_rows(&self) -> Vec<Formula<'_>> {
         let buildings = by_name(self.buildings.iter());
-        let supplies = by_name(self.meters.iter().chain(&self.links));
-        let meters = by_name(self.meters.iter());
+        let mut retired: Vec<_> = self.retired.iter().filter(|meter| meter.has_recorded_building()).collect();
+        retired.sort_by_key(|meter| meter.end_day);
+        let all_meters = retired.iter().copied().chain(&self.meters);
+        let supplies = by_name(all_meters.clone().chain(&self.links));
+        let meters = by_name(all_meters.clone());
         // A building that the caller cannot read keeps the name in the reference.
-        let building_of = |meter: &Asset| {
-            let name = meter.building.as_ref()?;
+        let building_on = |meter: &'_ Asset, day: Date| {
+            let name = meter.target_on(BUILDING, day).filter(|_| meter.end_day.is_none_or(|end| day < end))?;
             Some(buildings.get(name.as_str()).map_or(name, |building| &building.name).clone())
         };
         let mut rows = BTreeMap::new();
         for subject in &self.buildings {
-            rows.insert(subject.name.clone(), Formula { subject, added: Vec::new(), subtracted: Vec::new() });
+            rows.insert(subject.name.clone(), Formula { subject, shares: Vec::new() });
         }
-        for meter in &self.meters {
-            let Some(own) = building_of(meter) else { continue };
-            let mut above = upstream_of(meter, &supplies).into_iter();
-            let main = above.find(|device| device.building.is_some() && meters.contains_key(device.name.as_str()));
-            let supplier = main.and_then(building_of);
-            if supplier.as_ref() == Some(&own) {
-                continue;
-            }
-            if let Some(row) = rows.get_mut(&own) {
-                row.added.push(meter);
-            }
-            if let Some(row) = supplier.and_then(|supplier| rows.get_mut(&supplier)) {
-                row.subtracted.push(meter);
+        // History gives meters by their names, so each name counts once on each day.
+        let mut counted_until = BTreeMap::new();
+        for meter in all_meters {
+            let end = meter.end_day.unwrap_or(Date::MAX);
+            let mut first = counted_until.insert(&meter.name, end).unwrap_or(Date::MIN);
+            while first < end {
+                let upstream_of = |name: &str| {
+                    let device = if name == meter.name { meter } else { supplies.get(name)? };
+                    Some(supplies.get(device.target_on(UPSTREAM, first)?.as_str())?.name.as_str())
+                };
+                let chain = metering::supply_chain(meter.name.as_str(), upstream_of);
+                let devices = chain.iter().map(|name| supplies[name]).chain([meter]);
+                let changes = devices.flat_map(|it| it.earlier_targets.iter().map(|it| it.end_day).chain(it.end_day));
+                let days = first..changes.filter(|day| *day > first).fold(end, Date::min);
+                let main = chain.iter().find_map(|name| building_on(meters.get(name)?, first));
+                for (building, sign) in
+                    building_on(meter, first).map(|own| metering::shares(own, main)).unwrap_or_default()
+                {
+                    rows.entry(building).and_modify(|row| row.shares.push(Share { meter, sign, days: days.clone() }));
+                }
+                first = days.end;
             }
         }
         rows.into_values().collect()
     }
-}
-
-/// The devices through which `meter` is supplied, the nearest first. A circle of references ends the list.
-fn upstream_of<'a>(meter: &Asset, supplies: &ByName<'a>) -> Vec<&'a Asset> {
-    let mut chain = Vec::new();
-    let mut seen = BTreeSet::from([meter.name.as_str()]);
-    let mut next = meter.upstream.as_deref();
-    while let Some(device) = next.and_then(|name| supplies.get(name).copied())
-        && seen.insert(device.name.as_str())
-    {
-        chain.push(device);
-        next = device.upstream.as_deref();
-    }
-    chain
 }
 
 impl RowLayout<'_> {
@@ -250,7 +289,7 @@ impl RowLayout<'_> {
         let mut labels = self.meters.first().map(|meter| meter.labels.clone()).unwrap_or_default();
         labels.retain(|key, value| self.meters.iter().all(|meter| meter.labels.get(key) == Some(&*value)));
         let mut filter = TwinFilter { labels, ..TwinFilter::default() };
-        // A condition would exclude retired meters, but those have no property.
+        // A condition would exclude retired meters, and those whose building has been removed. Neither has the property.
         if self.meters.iter().all(|meter| meter.has_building_property) {
             filter.r#where.push(AttributeCondition {
                 attribute: BUILDING.to_owned(),

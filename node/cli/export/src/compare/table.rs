@@ -6,13 +6,14 @@
 use std::cmp::Ordering;
 use std::collections::{BTreeMap, BTreeSet};
 
+use jiff::civil::Date;
 use kvarter_conventions::counter::Mark;
 use kvarter_conventions::district_of_short;
 use serde::{Serialize, Serializer};
 
 use super::daily_use::DailyUse;
-use super::inventory::{Formula, RowLayout};
-use super::period::Years;
+use super::inventory::{Formula, RowLayout, Share};
+use super::period::{DayRange, Years};
 use super::question::{SortColumn, SortOrder};
 use super::weather::{DegreeDays, correction};
 
@@ -227,8 +228,8 @@ impl WeatherTotals {
 impl UseRow {
     fn of(formula: &Formula<'_>, evidence: &Evidence, pairs: &[(usize, usize)]) -> Self {
         let years = evidence.years;
-        let current = sum(formula, &evidence.current, years.current.count());
-        let before = sum(formula, &evidence.before, years.before.count());
+        let current = sum(formula, &evidence.current, years.current);
+        let before = sum(formula, &evidence.before, years.before);
         let is_comparable = |&(now, then): &(usize, usize)| current.complete_days[now] && before.complete_days[then];
         let compared: Vec<(usize, usize)> = pairs.iter().copied().filter(is_comparable).collect();
         let total = |daily: &DailyUse| daily.has_values.then(|| rounded(daily.amounts.iter().sum()));
@@ -239,22 +240,31 @@ impl UseRow {
         let is_restricted = evidence.whole_districts.as_ref().is_some_and(|whole| !whole.contains(district));
         let is_whole = !years.is_unfinished && !is_restricted && !has_gap;
         let is_complete = |daily: &DailyUse| is_whole && daily.has_values && !daily.complete_days.contains(&false);
-        let mut meters = formula.added.iter().chain(&formula.subtracted);
+        let counts = |share: &&Share<'_>| {
+            let mut periods = [years.current, years.before].into_iter();
+            share.days == (Date::MIN..Date::MAX)
+                || periods.any(|it| share.days.start < it.end && it.first < share.days.end)
+        };
+        let (added, subtracted): (Vec<&Share<'_>>, Vec<_>) =
+            formula.shares.iter().filter(counts).partition(|it| it.sign > 0.0);
+        let mut meters = added.iter().chain(&subtracted).map(|share| share.meter);
+        let mut names: Vec<String> = added.iter().map(|share| share.meter.name.clone()).collect();
+        names.dedup();
         let conditions = [
             (RowFlag::Unfinished, years.is_unfinished),
             (RowFlag::Restricted, is_restricted),
             (RowFlag::HistoryGap, has_gap),
-            (RowFlag::NoMeter, formula.added.is_empty()),
-            (RowFlag::NoYearBefore, !formula.added.is_empty() && years.before.count() > 0 && !before.has_values),
+            (RowFlag::NoMeter, added.is_empty()),
+            (RowFlag::NoYearBefore, !added.is_empty() && years.before.count() > 0 && !before.has_values),
             (RowFlag::NoSummaries, meters.any(|meter| evidence.without_summaries.contains(&meter.name))),
-            (RowFlag::Subtracted, !formula.subtracted.is_empty()),
+            (RowFlag::Subtracted, !subtracted.is_empty()),
             (RowFlag::Retired, formula.subject.is_retired),
         ];
         let mut row = Self {
             device: formula.subject.name.clone(),
             device_id: formula.subject.id.clone(),
             title: formula.subject.title.clone(),
-            meters: formula.added.iter().map(|meter| meter.name.clone()).collect(),
+            meters: names,
             used: total(&current),
             used_before: total(&before),
             divisor: formula.subject.divisor,
@@ -304,29 +314,29 @@ impl UseRow {
     }
 }
 
-/// The days of a row. One is complete if it is complete for each of the row's meters.
-fn sum(formula: &Formula<'_>, uses: &BTreeMap<String, DailyUse>, day_count: usize) -> DailyUse {
-    let mut total = DailyUse::new(day_count);
-    if formula.added.is_empty() {
+/// The days of a row. One is complete if the row has a meter then, and it is complete for each of them.
+fn sum(formula: &Formula<'_>, uses: &BTreeMap<String, DailyUse>, days: DayRange) -> DailyUse {
+    let mut total = DailyUse::new(days.count());
+    if formula.shares.iter().all(|share| share.sign < 0.0) {
         return total;
     }
-    total.complete_days.fill(true);
-    for (meters, sign) in [(&formula.added, 1.0_f64), (&formula.subtracted, -1.0)] {
-        for meter in meters {
-            let Some(daily) = uses.get(&meter.name) else {
-                total.complete_days.fill(false);
-                continue;
-            };
-            for (amount, own) in total.amounts.iter_mut().zip(&daily.amounts) {
-                *amount += sign * own;
-            }
-            for (is_complete, own) in total.complete_days.iter_mut().zip(&daily.complete_days) {
-                *is_complete &= *own;
-            }
-            total.has_values |= daily.has_values && sign > 0.0;
-            total.has_gap |= daily.has_gap;
-            total.marks.extend(daily.marks.iter().cloned());
+    let index = |day: Date| DayRange { end: day.clamp(days.first, days.end.max(days.first)), ..days }.count();
+    let indexes = |share: &Share<'_>| index(share.days.start)..index(share.days.end);
+    for share in formula.shares.iter().filter(|share| share.sign > 0.0) {
+        total.complete_days[indexes(share)].fill(true);
+    }
+    for share in formula.shares.iter().filter(|share| !indexes(share).is_empty()) {
+        let Some(daily) = uses.get(&share.meter.name) else {
+            total.complete_days[indexes(share)].fill(false);
+            continue;
+        };
+        for day in indexes(share) {
+            total.amounts[day] += share.sign * daily.amounts[day];
+            total.complete_days[day] &= daily.complete_days[day];
         }
+        total.has_values |= daily.has_values && share.sign > 0.0;
+        total.has_gap |= daily.has_gap;
+        total.marks.extend(daily.marks.iter().cloned());
     }
     if total.complete_days.contains(&false) {
         total.marks.insert(Mark::Missing.name().to_owned());

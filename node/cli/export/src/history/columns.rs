@@ -10,6 +10,7 @@ use kvarter_import::value;
 use kvarter_kit::time;
 use kvarter_model::Summary;
 
+use super::is_use;
 use super::span::Resolution;
 use super::times::Times;
 
@@ -120,7 +121,7 @@ impl<'a> Columns<'a> {
 
     /// Marks, the id and qualities come after all other columns, which keep the positions that they have in earlier releases.
     fn has_marks(&self, attribute: &Attribute) -> bool {
-        self.times.resolution != Resolution::Raw && attribute.summary == Summary::Counter.name()
+        self.times.resolution != Resolution::Raw && is_use(attribute)
     }
 
     fn has_stated_use(&self, attribute: &Attribute) -> bool {
@@ -133,7 +134,7 @@ impl<'a> Columns<'a> {
             &[Statistic::Value]
         } else if is(Summary::State) || attribute.time {
             &[Statistic::Last, Statistic::Readings]
-        } else if is(Summary::Counter) {
+        } else if is_use(attribute) {
             &[Statistic::Consumption, Statistic::Readings]
         } else if is(Summary::Balance) {
             &[Statistic::Change, Statistic::Readings]

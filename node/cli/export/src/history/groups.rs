@@ -8,9 +8,9 @@ use kvarter_api::HistoryStream;
 use kvarter_api::v1::{Attribute, GroupHistory, GroupPoint, HistoryGrouping, HistoryOutline, ReadHistoryRequest};
 use kvarter_import::sheet::Writer;
 use kvarter_kit::time;
-use kvarter_model::Summary;
 
 use super::columns::{heading, rounded};
+use super::is_use;
 use super::remarks::Totals;
 use super::times::Times;
 
@@ -93,7 +93,7 @@ impl Grouping {
         for attribute in attributes {
             ["sum", "mean", "min", "max"].into_iter().try_for_each(|word| writer.text(&heading(attribute, word)))?;
             writer.text(&format!("{} devices", attribute.name))?;
-            if is_counter(attribute) {
+            if is_use(attribute) {
                 writer.text(&format!("{} marks", attribute.name))?;
             }
         }
@@ -122,7 +122,7 @@ fn write_group(
                 if point.device_count == 0 { writer.text("") } else { writer.number(rounded(number)) }?;
             }
             writer.number(point.device_count)?;
-            if is_counter(attribute) {
+            if is_use(attribute) {
                 writer.text(&point.marks.join(" "))?;
             }
         }
@@ -132,8 +132,4 @@ fn write_group(
         rows += 1;
     }
     Ok(rows)
-}
-
-fn is_counter(attribute: &Attribute) -> bool {
-    attribute.summary == Summary::Counter.name()
 }

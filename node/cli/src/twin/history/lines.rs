@@ -110,6 +110,8 @@ fn describe(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> Str
         format!("{last}, estimated")
     } else if attribute.time {
         last
+    } else if let Some(increase) = point.increase.filter(|_| attribute.summary == Summary::Amount.name()) {
+        with_unit(increase, attribute)
     } else if let Some(increase) = point.increase {
         let total = if attribute.summary == Summary::Balance.name() { "total" } else { "meter at" };
         format!("{}, {total} {last}", with_unit(increase, attribute))
@@ -134,7 +136,7 @@ fn describe(point: &HistoryPoint, attribute: &Attribute, zone: &TimeZone) -> Str
 /// A bar for each point: its increase for a counter or a balance, none for a state or a direction, otherwise its mean.
 fn bars(points: &[HistoryPoint], attribute: &Attribute) -> Vec<String> {
     let is = |summary: Summary| attribute.summary == summary.name();
-    let is_total = is(Summary::Counter) || is(Summary::Balance);
+    let is_total = is(Summary::Counter) || is(Summary::Balance) || is(Summary::Amount);
     let height = |point: &HistoryPoint| if is_total { point.increase() } else { point.mean };
     let (low, high) = if is_total {
         (0.0, points.iter().map(height).fold(0.0, f64::max))

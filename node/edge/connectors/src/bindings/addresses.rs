@@ -1,32 +1,46 @@
 //! Converts between a device's address at the source and the address in its binding. Pure.
 
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{ConnectorBinding, Device, DeviceAddress};
-use kvarter_conventions::{DEV_EUI_LABEL, ID_LABEL, NAME_PART_BYTES_MAX, eui, last_part, name_part, short};
+use kvarter_api::v1::{ConnectorBinding, Device, DeviceAddress, SourceAddress};
+use kvarter_conventions::{ID_LABEL, eui, last_part, name_part, short};
 use kvarter_records::kinds::connector::text;
+use kvarter_records::lookup::{self, label_of};
 
 use super::watch::BoundTwin;
 use super::{Bound, Ownership, Sender};
 use crate::mapping::TOPIC_DEVICE;
 use crate::naming::{Naming, is_steerable};
 use crate::observation::{Address, Observation, Refusal, is_same_name, shortened};
-use crate::senders::{label_of, spelt_for_topics};
-use crate::unbound::is_named_by_source;
+
+/// Converts an id that a person typed to the spelling that is used in topics.
+pub(crate) fn spelt_for_topics(id: &str) -> String {
+    match eui(id) {
+        Some(_) if id.starts_with("eui-") => id.to_ascii_lowercase(),
+        Some(digits) => digits,
+        None => id.to_owned(),
+    }
+}
 
 impl Naming {
     pub(crate) fn sender_of(&self, observation: &Observation) -> Sender {
-        let district = observation.district.as_deref().map(name_part).or_else(|| self.district.clone());
-        self.sender(&observation.address.id, &district.unwrap_or_default())
+        self.sender(&observation.address.id, &self.district_of(observation))
     }
 
-    fn sender(&self, id: &str, district: &str) -> Sender {
+    pub(crate) fn source_address(&self, observation: &Observation) -> SourceAddress {
+        let dev_eui = observation.dev_eui.clone().unwrap_or_default();
+        SourceAddress { id: observation.address.id.clone(), district: self.district_of(observation), dev_eui }
+    }
+
+    fn district_of(&self, observation: &Observation) -> String {
+        observation.district.as_deref().map(name_part).or_else(|| self.district.clone()).unwrap_or_default()
+    }
+
+    pub(crate) fn sender(&self, id: &str, district: &str) -> Sender {
         if self.is_polled {
             return Sender::default();
         }
-        // Keys are cut to the length of a name, and long ids often differ only at their end.
-        let key = if id.len() > NAME_PART_BYTES_MAX { id.to_owned() } else { self.senders.key(id) };
-        let is_local = self.has_local_ids && eui(id).is_none();
-        Sender { district: if is_local { district.to_owned() } else { String::new() }, key }
+        let is_local = self.source.has_local_ids && eui(id).is_none();
+        Sender { district: if is_local { district.to_owned() } else { String::new() }, key: self.key(id) }
     }
 
     /// Returns why the sender of `observation` must not report for a device with this binding, if there is a reason.
@@ -86,8 +100,8 @@ impl Naming {
 
     /// Returns the label whose change gives the device another sender, or an empty text if there is none.
     fn address_label(&self, name: &DeviceName, device: &Device, id: &str) -> String {
-        let is_id = |value: &str| id.is_empty() || self.senders.key(value) == self.senders.key(id);
-        let wanted = self.senders.label.as_deref().unwrap_or(DEV_EUI_LABEL);
+        let is_id = |value: &str| id.is_empty() || self.key(value) == self.key(id);
+        let wanted = lookup::sensor_label(&self.source);
         if let Some((label, _)) =
             device.labels.iter().find(|(label, value)| is_same_name(label, wanted) && is_id(value))
         {
@@ -104,7 +118,7 @@ impl Naming {
         let local_name = twin.names.iter().find(|name| Some(name.district()) == self.district.as_deref());
         let name = local_name.unwrap_or(twin.name());
         let id = match binding.address.as_str() {
-            "" => self.default_id(name, twin).unwrap_or_default(),
+            "" => lookup::default_address(&self.source, name, device, twin.sensor_id.as_deref()).unwrap_or_default(),
             address => address,
         };
         // A person may have typed an EUI in any spelling. A message corrects this if the source spells it differently.
@@ -125,15 +139,6 @@ impl Naming {
         request
     }
 
-    fn default_id<'a>(&self, name: &'a DeviceName, twin: &'a BoundTwin) -> Option<&'a str> {
-        let labelled = label_of(&twin.device, self.senders.label.as_deref().unwrap_or(DEV_EUI_LABEL));
-        let named = label_of(&twin.device, ID_LABEL).unwrap_or(last_part(name.as_str()));
-        // A source that has named a twin after an id other than an EUI does not address it by its DevEUI.
-        let keeps_name = self.is_by_name() && is_named_by_source(&twin.device) && eui(named).is_none();
-        let labelled = if keeps_name { None } else { labelled };
-        twin.sensor_id.as_deref().or(labelled).or(self.is_by_name().then_some(named))
-    }
-
     /// Records that the device `name` is bound as `request` says. Fails if another device has that sender.
     pub(crate) fn note_binding(&mut self, name: &DeviceName, request: &DeviceAddress) -> Result<(), Refusal> {
         let sender = self.sender(&request.address, &request.address_district);
@@ -151,6 +156,7 @@ impl Naming {
             if self.bindings.owner.ownership(&twin.binding) == Ownership::Own {
                 // A sender that two devices have is reported when the connector starts.
                 drop(self.note_binding(twin.name(), &self.completed_request(twin)));
+                self.bindings.note_address_time(twin.name(), twin);
             }
         }
     }
@@ -170,6 +176,12 @@ mod tests {
 
     use super::*;
     use crate::naming::tests::{naming, naming_of_sites, pump};
+
+    #[test]
+    fn topics_have_an_eui_in_lower_case() {
+        let spelt = ["24:E1:24:13:6B:32:45:66", "eui-24E124136B324566", "Pump_1"].map(spelt_for_topics);
+        assert_eq!(spelt, ["24e124136b324566", "eui-24e124136b324566", "Pump_1"]);
+    }
 
     #[test]
     fn a_level_of_a_plants_topic_is_copied_from_its_label_once_and_then_follows_only_the_binding() {

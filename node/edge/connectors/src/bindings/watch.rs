@@ -4,8 +4,11 @@ use std::collections::BTreeMap;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
+use jiff::Timestamp;
 use kvarter_api::v1::{ConnectorBinding, Device, Twin, TwinFilter};
 use kvarter_api::{ApiError, Client, DeviceName, TwinSelection};
+use kvarter_kit::time;
+use kvarter_records::lookup;
 use tokio::sync::mpsc;
 use tokio::time::sleep;
 
@@ -24,7 +27,8 @@ pub(crate) struct BoundTwin {
     pub(crate) binding: ConnectorBinding,
     /// The id of the device's sensor, if that was exchanged.
     pub(crate) sensor_id: Option<String>,
-    pub(crate) former_sensor_ids: Vec<String>,
+    /// When a person last changed the address or exchanged the sensor, if anybody has.
+    pub(crate) address_time: Option<Timestamp>,
     pub(crate) is_connected: bool,
     pub(crate) has_reported: bool,
     pub(crate) readings: LastReadings,
@@ -34,12 +38,13 @@ impl BoundTwin {
     pub(crate) fn of(twin: &Twin) -> Option<Self> {
         let names: Vec<_> = twin.names().collect();
         let device = twin.device.as_ref().filter(|_| !names.is_empty())?;
+        let changes = [twin.binding.as_ref()?.address_time, twin.sensor.as_ref().and_then(|it| it.exchange_time)];
         Some(Self {
             names,
+            address_time: changes.into_iter().flatten().map(time::from_message).max(),
             device: Device { properties: BTreeMap::new(), ..device.clone() },
             binding: twin.binding.as_deref()?.clone(),
-            sensor_id: twin.sensor.as_ref().map(|sensor| sensor.id.clone()).filter(|id| !id.is_empty()),
-            former_sensor_ids: twin.sensor.as_ref().map(|sensor| sensor.former_ids.clone()).unwrap_or_default(),
+            sensor_id: lookup::exchanged_id(twin).map(str::to_owned),
             is_connected: twin.is_connected(),
             has_reported: !twin.reported.is_empty(),
             readings: LastReadings::of(twin),

@@ -3,21 +3,18 @@
 
 mod named;
 
-use std::collections::{BTreeMap, HashMap};
+use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_api::v1::{BindingOutcome, BindingState, Device, DeviceAddress, Twin};
+use kvarter_api::v1::{BindingOutcome, BindingState, DeviceAddress, Twin};
 use kvarter_api::{ApiError, DeviceName};
-use kvarter_conventions::{InDistrict as _, eui};
 use kvarter_kit::through_outages;
-use kvarter_records::kinds::connector::text;
 
 use super::{Candidate, Directory};
 use crate::bindings::Ownership;
 use crate::bindings::watch::BoundTwin;
-use crate::last_readings::LastReadings;
 use crate::naming::{Naming, is_steerable};
-use crate::observation::{Address, Observation, shortened};
+use crate::observation::Address;
 
 /// Pause before the connector confirms that it has stopped. In this time a write that was under way reaches its device, and
 /// the connector's copies on other servers notice the loss too.
@@ -31,9 +28,6 @@ impl Directory<'_> {
         candidates: &mut BTreeMap<DeviceName, Candidate>,
         naming: &mut Naming,
     ) -> Result<(), ApiError> {
-        if !naming.bindings.is_supported {
-            return Ok(());
-        }
         let requests: Vec<_> = candidates.values().map(|candidate| candidate.request.clone()).collect();
         let outcomes = through_outages(|| self.send_claims(&requests)).await?;
         let mut outcomes = outcomes.into_iter();
@@ -60,8 +54,8 @@ impl Directory<'_> {
 
     /// Takes a complete listing of the devices whose bindings name this connector.
     pub(crate) async fn follow_listing(&self, listed: Vec<BoundTwin>, naming: &mut Naming) -> Result<(), ApiError> {
-        naming.bindings.is_supported = true;
         naming.bindings.clear();
+        naming.answers.clear();
         self.claim_own_twin().await?;
         self.follow(listed, naming).await?;
         self.bind_unbound(naming).await.map(drop)
@@ -82,9 +76,6 @@ impl Directory<'_> {
 
     /// Tries again to bind the attached devices that have no binding. Returns those that other gateways serve too.
     pub(crate) async fn bind_unbound(&self, naming: &mut Naming) -> Result<Vec<DeviceName>, ApiError> {
-        if !naming.bindings.is_supported {
-            return Ok(Vec::new());
-        }
         let unbound: Vec<_> =
             self.entries().members.keys().filter(|name| !naming.bindings.contains(name)).cloned().collect();
         self.reread(&unbound, naming).await
@@ -92,12 +83,16 @@ impl Directory<'_> {
 
     /// Reads the twins of attached devices, and follows their bindings or makes them. Returns those that stay unbound. A
     /// retired device stays attached, so that it still gets its release.
-    pub(super) async fn reread(&self, names: &[DeviceName], naming: &mut Naming) -> Result<Vec<DeviceName>, ApiError> {
+    pub(crate) async fn reread(&self, names: &[DeviceName], naming: &mut Naming) -> Result<Vec<DeviceName>, ApiError> {
         let mut bound = Vec::new();
         let mut unbound = BTreeMap::new();
         for (name, twin) in through_outages(|| self.client.twins_following_all(names)).await? {
             match BoundTwin::of(&twin) {
-                Some(twin) => bound.push(twin),
+                Some(twin) => {
+                    // Another of these devices may have got this one's address.
+                    naming.bindings.remove(&name);
+                    bound.push(twin);
+                }
                 None => unbound.extend(self.attached_candidate(&name, &twin, naming).map(|it| (name, it))),
             }
         }
@@ -108,7 +103,7 @@ impl Directory<'_> {
 
     fn attached_candidate(&self, name: &DeviceName, twin: &Twin, naming: &Naming) -> Option<Candidate> {
         let request = naming.binding_request(name, twin.device.as_ref()?, &self.contact(name)?.address);
-        Some(Candidate { readings: LastReadings::default(), request, is_address_confirmed: true, route: None })
+        Some(Candidate::heard(request))
     }
 
     async fn follow(&self, mut twins: Vec<BoundTwin>, naming: &mut Naming) -> Result<(), ApiError> {
@@ -147,7 +142,7 @@ impl Directory<'_> {
             self.give_up(name);
             return None;
         }
-        naming.bindings.note_former_sensors(name, &twin.former_sensor_ids);
+        naming.bindings.note_address_time(name, &twin);
         // Without an address the device gets no new session. A present one goes on, so that the device gets its release.
         if request.address.is_empty() && !naming.is_polled {
             return None;
@@ -161,7 +156,7 @@ impl Directory<'_> {
             };
             let is_plant = self.kind_of(name).is_some_and(|kind| is_steerable(&kind));
             let keeps_levels = !is_plant || naming.levels.iter().all(has_level);
-            if keeps_levels && naming.senders.key(&present.id) == naming.senders.key(&bound.id) {
+            if keeps_levels && naming.key(&present.id) == naming.key(&bound.id) {
                 if twin.binding.address.is_empty() && !naming.is_polled {
                     self.entries().unrouted.insert(name.clone(), present);
                 }
@@ -172,7 +167,13 @@ impl Directory<'_> {
             self.gateway.remove(name);
             is_address_confirmed = false;
         }
-        let candidate = Candidate { readings: twin.readings, request, is_address_confirmed, route: None };
+        let candidate = Candidate {
+            readings: twin.readings,
+            request,
+            is_address_confirmed,
+            route: None,
+            sensor_id: twin.sensor_id,
+        };
         (!(self.skips_connected && twin.is_connected)).then_some(candidate)
     }
 
@@ -241,48 +242,5 @@ impl Directory<'_> {
         let (names, requests): (Vec<_>, Vec<_>) = requests.into_iter().unzip();
         let outcomes = self.send_claims(&requests).await?;
         Ok(names.into_iter().zip(outcomes.into_iter().map(|outcome| outcome.error)).collect())
-    }
-
-    /// Looks in the whole city for the devices that have the EUIs of senders which are about to be registered. Removes
-    /// those senders from `unknown`, and returns the devices that this connector may serve.
-    pub(super) async fn find_listed(
-        &self,
-        unknown: &mut BTreeMap<DeviceName, Option<Device>>,
-        observations: &HashMap<&DeviceName, &Observation>,
-        naming: &mut Naming,
-    ) -> Result<BTreeMap<DeviceName, Candidate>, ApiError> {
-        let mut candidates = BTreeMap::new();
-        if !naming.bindings.is_supported || !naming.has_sensor_ids {
-            return Ok(candidates);
-        }
-        let mut by_eui = BTreeMap::new();
-        for (name, registration) in unknown.iter().filter(|(name, _)| name.district().counts_for_town()) {
-            let observation = observations[name];
-            let by_id = registration.is_some().then(|| observation.clone());
-            for sender in by_id.into_iter().chain(observation.by_dev_eui()) {
-                by_eui.extend(eui(&sender.address.id).map(|digits| (digits, (name.clone(), sender))));
-            }
-        }
-        let ids: Vec<_> = by_eui.keys().cloned().collect();
-        let sensors = through_outages(|| self.client.find_sensors(&ids)).await?;
-        let readable: Vec<DeviceName> = sensors.iter().filter_map(|sensor| sensor.device.parse().ok()).collect();
-        let twins = through_outages(|| self.client.twins_following(&readable)).await?;
-        for sensor in sensors {
-            let found = by_eui.get(&sensor.id).filter(|(name, _)| unknown.remove(name).is_some());
-            let Some((name, sender)) = found else { continue };
-            naming.listed_euis.insert(sensor.id.clone());
-            let mut refusal = text::listed_elsewhere(shortened(&sensor.id), self.owner.connector.short());
-            if let Some((listed, twin)) =
-                sensor.device.parse().ok().and_then(|listed| twins.get_key_value::<DeviceName>(&listed))
-            {
-                match self.candidate(listed, twin, sender, naming) {
-                    Ok(candidate) => drop(candidates.insert(listed.clone(), candidate)),
-                    Err(reason) => refusal = reason,
-                }
-            }
-            // This applies only if the listed device is not bound in the end.
-            self.refuse(name.clone(), refusal);
-        }
-        Ok(candidates)
     }
 }

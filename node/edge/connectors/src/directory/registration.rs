@@ -8,14 +8,14 @@ use kvarter_api::{ApiError, DeviceName};
 use kvarter_conventions::short;
 use kvarter_kit::through_outages;
 use kvarter_records::kinds::connector::text;
+use kvarter_records::lookup::{CONNECTOR_LABEL, moves};
 use tokio::time::Instant;
 
 use super::{CONNECTOR_DEVICES_MAX, Candidate, Directory, Entries};
 use crate::bindings::watch::BoundTwin;
 use crate::last_readings::LastReadings;
-use crate::naming::{CONNECTOR_LABEL, Naming};
+use crate::naming::Naming;
 use crate::observation::{Observation, Refusal};
-use crate::unbound::moves;
 
 /// Maximum number of districts in which a connector registers devices until it is restarted. The limit exists because a
 /// district can never be removed.
@@ -31,7 +31,6 @@ impl Directory<'_> {
         seen: &[(&DeviceName, &Observation)],
         naming: &mut Naming,
     ) -> Result<(), ApiError> {
-        self.follow_restore().await?;
         let mut unknown = self.entries().unknown(seen, naming);
         if unknown.is_empty() {
             return Ok(());
@@ -50,13 +49,12 @@ impl Directory<'_> {
             }
         }
         unknown.keys().for_each(|retired| naming.bindings.remove(retired));
-        found.extend(self.find_listed(&mut unknown, &observations, naming).await?);
         let new_devices = self.entries().note_missing(unknown);
         let registered = self.register(new_devices).await?;
         for (name, device) in &registered {
             let request = naming.binding_request(name, device, &observations[name].address);
-            let readings = LastReadings::default();
-            found.insert(name.clone(), Candidate { readings, request, is_address_confirmed: true, route: None });
+            found.insert(name.clone(), Candidate::heard(request));
+            naming.answers.forget(&naming.source_address(observations[name]));
         }
         self.adopt(found, naming).await?;
         for (name, _) in &registered {
@@ -69,7 +67,7 @@ impl Directory<'_> {
     }
 
     /// Checks that the sender of `observation` may report for `twin`, which it knows as `name`.
-    pub(super) fn candidate(
+    fn candidate(
         &self,
         name: &DeviceName,
         twin: &Twin,
@@ -91,7 +89,8 @@ impl Directory<'_> {
         };
         let needs_route = moves::served_as(twin).as_ref() != Some(name);
         let route = needs_route.then(|| observation.address.clone());
-        Ok(Candidate { readings: LastReadings::of(twin), request, is_address_confirmed: true, route })
+        let sensor_id = naming.exchanged_id(twin);
+        Ok(Candidate { readings: LastReadings::of(twin), route, sensor_id, ..Candidate::heard(request) })
     }
 
     /// Registers `devices` and returns those that the cluster accepted.

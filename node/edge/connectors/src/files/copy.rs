@@ -4,27 +4,24 @@
 //! has no name on the disk, so a crash leaves no personal data behind.
 
 use std::fs::File;
-use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _};
+use std::io::{self, BufRead as _, BufReader, Read as _, Seek as _, SeekFrom};
 use std::os::fd::AsRawFd as _;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use data_encoding::HEXLOWER;
 use kvarter_api::DeviceName;
+use kvarter_import::sheet::{self, FILE_BYTES_MAX};
 use ring::digest::{Context as Hasher, SHA256};
 use tokio::task::spawn_blocking;
 
 use super::folder::{Folder, FolderEntry};
 use super::names::ID_DIGITS;
 
-/// A larger file is refused unread, since the reader keeps all values in memory. A day of hourly values from 200,000
-/// meters fits, with up to 110 bytes in a row.
-pub(super) const FILE_BYTES_MAX: u64 = 512 << 20;
-/// The first bytes of `.xlsx` and `.ods`, and of `.xls`. These formats have no lines.
-const WORKBOOK_STARTS: [&[u8]; 2] = [b"PK\x03\x04", b"\xd0\xcf\x11\xe0"];
-
+/// The reader refuses a longer line in any encoding.
+const LAST_LINE_BYTES_MAX: u64 = 8 << 20;
 /// A file that was undone and stored again more often than this is taken for its first delivery.
 const UNDOS_MAX: usize = 100;
 
@@ -38,13 +35,25 @@ pub(super) struct FetchedFile {
     pub(super) ends_within_line: bool,
 }
 
+impl FetchedFile {
+    pub(super) fn unread(id: String, reason: String) -> Self {
+        Self { id, copy: Err(reason), ends_within_line: false }
+    }
+}
+
 #[derive(Clone)]
 pub(super) struct LocalCopy(pub(super) Arc<File>);
 
 impl LocalCopy {
-    /// Copies a file or a pipe of this machine.
-    pub(super) fn of(path: &Path) -> io::Result<Self> {
-        Self::of_bytes(File::open(path)?)
+    /// Copies and unpacks a file or a pipe of this machine.
+    pub(super) fn of(path: &Path) -> anyhow::Result<Self> {
+        let copy = Self::of_bytes(File::open(path)?.take(FILE_BYTES_MAX + 1))?;
+        ensure!(copy.0.metadata()?.len() <= FILE_BYTES_MAX, too_large());
+        copy.unpacked()
+    }
+
+    fn unpacked(&self) -> anyhow::Result<Self> {
+        Ok(sheet::unpacked(&self.0)?.map_or_else(|| self.clone(), |file| Self(Arc::new(file))))
     }
 
     fn of_bytes(mut source: impl io::Read) -> io::Result<Self> {
@@ -60,9 +69,9 @@ impl LocalCopy {
         if !ends_within_line(file)? {
             return Ok(None);
         }
-        file.rewind()?;
+        let start = file.seek(SeekFrom::Start(file.metadata()?.len().saturating_sub(LAST_LINE_BYTES_MAX)))?;
         let mut finished_bytes = 0;
-        for (position, byte) in (0_u64..).zip(BufReader::new(file).bytes()) {
+        for (position, byte) in (start..).zip(BufReader::new(file).bytes()) {
             let byte = byte?;
             // In UTF-16, a zero may follow the line break.
             if matches!(byte, b'\n' | b'\r') || (byte == 0 && position == finished_bytes) {
@@ -137,15 +146,15 @@ impl DeliveryIds {
     }
 }
 
-/// Copies the file of `entry`. Returns `None` if it has changed or gone since it was listed.
+/// Copies and unpacks the file of `entry`. Returns `None` if it has changed or gone since it was listed.
 pub(super) async fn fetch(
     folder: &Folder,
     entry: &FolderEntry,
     ids: &DeliveryIds,
 ) -> anyhow::Result<Option<FetchedFile>> {
-    let unread = |reason: String| FetchedFile { id: ids.of_arrival(entry), copy: Err(reason), ends_within_line: false };
+    let unread = |reason: String| FetchedFile::unread(ids.of_arrival(entry), reason);
     if entry.bytes > FILE_BYTES_MAX {
-        return Ok(Some(unread(format!("it has more than {FILE_BYTES_MAX} bytes: have it sent in several files"))));
+        return Ok(Some(unread(too_large())));
     }
     let file = Arc::new(tempfile::tempfile().context("the temporary directory cannot take a copy")?);
     let downloaded = folder.download(entry, Arc::clone(&file)).await;
@@ -156,11 +165,21 @@ pub(super) async fn fetch(
         return Ok(Some(unread("its permissions do not let the connector's user read it".to_owned())));
     }
     let ids = ids.clone();
-    let examine = move || -> io::Result<FetchedFile> {
+    let examine = move || -> anyhow::Result<FetchedFile> {
         let ends_within_line = ends_within_line(&file)?;
-        Ok(FetchedFile { id: ids.of_content(&file)?, copy: Ok(LocalCopy(file)), ends_within_line })
+        let copy = match LocalCopy(Arc::clone(&file)).unpacked() {
+            Err(error) if sheet::is_out_of_space(&error) => return Err(error),
+            copy => copy.map_err(|error| format!("{error:#}")),
+        };
+        // The same content is compressed to other bytes each time, and must still count once.
+        let id = ids.of_content(copy.as_ref().map_or(&file, |copy| &copy.0))?;
+        Ok(FetchedFile { id, copy, ends_within_line })
     };
     Ok(Some(spawn_blocking(examine).await??))
+}
+
+fn too_large() -> String {
+    format!("it has more than {FILE_BYTES_MAX} bytes: have it sent in several files")
 }
 
 fn ends_within_line(file: &File) -> io::Result<bool> {
@@ -170,7 +189,7 @@ fn ends_within_line(file: &File) -> io::Result<bool> {
     file.read_at(&mut end, file.metadata()?.len().saturating_sub(2))?;
     // In UTF-16, a zero may follow the line break.
     let has_line_break = matches!(end, [_, b'\n' | b'\r'] | [b'\n' | b'\r', 0]);
-    Ok(!has_line_break && !WORKBOOK_STARTS.contains(&start.as_slice()))
+    Ok(!has_line_break && !sheet::is_container(&start))
 }
 
 #[cfg(test)]

@@ -8,6 +8,7 @@ use jiff::ZonedDateTime;
 use kvarter_api::{Client, DeviceName};
 use kvarter_import::readings::{DeliveredFile, DeliveryOrigin, Devices, FileDeliveryReport, ReadingsOptions};
 use kvarter_import::remark::with_encoding_setting;
+use kvarter_import::sheet::is_out_of_space;
 use kvarter_kit::{through_outages, time};
 use tokio::task::spawn_blocking;
 
@@ -21,39 +22,31 @@ const HIDDEN_DEVICES: &str = "it has rows of devices that the connector cannot s
 /// Twins that are read at once. Whole twins are large, so those of a large file are not all held in memory.
 const TWINS_PER_READ: usize = 1_000;
 
-/// The steps from a copy to the cluster. Several files in a row can share one list of the devices.
+/// The steps from a copy to the cluster.
 pub(super) struct Courier<'a> {
     directory: &'a Directory<'a>,
     options: &'a ReadingsOptions,
-    devices: Option<Arc<Devices>>,
 }
 
 impl<'a> Courier<'a> {
     pub(super) fn new(directory: &'a Directory<'a>, options: &'a ReadingsOptions) -> Self {
-        Self { directory, options, devices: None }
+        Self { directory, options }
     }
 
     /// Returns what was stored, or the reason why the file is refused. After an error, call it again later.
     /// The file replaces no value of the deliveries `newer_ids`.
     pub(super) async fn deliver(
-        &mut self,
+        &self,
         copy: LocalCopy,
         id: &str,
         title: &str,
         newer_ids: BTreeSet<String>,
     ) -> anyhow::Result<Result<FileDeliveryReport, String>> {
         let client = self.directory.client;
-        let devices = Box::pin(self.devices()).await?;
-        let now = time::city_now(client).await?;
         let path = copy.path().display().to_string();
-        let read_copy = {
-            let options = self.options.clone();
-            let devices = Arc::clone(&devices);
-            move || read(&copy, &options, &devices, &now)
-        };
-        // A panic of the reader refuses the file too. Otherwise that file would end the connector at each start.
-        let mut file = match spawn_blocking(read_copy).await.unwrap_or_else(|panic| Err(panic.into())) {
-            Ok(file) => file,
+        let (mut file, devices) = match Box::pin(self.read(copy)).await? {
+            Ok(read) => read,
+            Err(error) if is_out_of_space(&error) => return Err(error.context("the temporary directory is full")),
             Err(error) => return Ok(Err(without_path(&with_encoding_setting(&error, &encoding_key), &path))),
         };
 
@@ -77,21 +70,32 @@ impl<'a> Courier<'a> {
         let connector = self.directory.owner.connector.short();
         let delivery = DeliveryOrigin { connector: &connector, id, title };
         let mut report = Box::pin(file.store(client, &devices, &delivery)).await?;
-        if report.has_started_meter {
-            self.devices = None;
-        }
         // Attaching needs memory, so it waits until the file's values have been dropped.
         self.directory.attach_claimed(&own);
         report.remarks = report.remarks.iter().map(|remark| without_path(remark, &path)).collect();
         Ok(report.refusal().map_or(Ok(report), Err))
     }
 
-    async fn devices(&mut self) -> anyhow::Result<Arc<Devices>> {
-        let devices = match self.devices.take() {
-            Some(devices) => devices,
-            None => Arc::new(Devices::list(self.directory.client, self.options.district.clone()).await?),
-        };
-        Ok(Arc::clone(self.devices.insert(devices)))
+    /// Reads the copy, and looks up its devices. The inner error is the reason to refuse the file.
+    async fn read(&self, copy: LocalCopy) -> anyhow::Result<anyhow::Result<(DeliveredFile, Devices)>> {
+        let Directory { client, owner, .. } = self.directory;
+        let mut devices = Devices::new(client, self.options.district.as_ref(), Some(&owner.connector)).await?;
+        let shared = Arc::new((copy, self.options.clone(), time::city_now(client).await?));
+        loop {
+            let shared = Arc::clone(&shared);
+            let read_copy = move || {
+                let (copy, options, now) = &*shared;
+                let file = read(copy, options, &devices, now);
+                (devices.check_count().map(|()| file), devices)
+            };
+            // A panic of the reader refuses the file too. Otherwise that file would end the connector at each start.
+            devices = match spawn_blocking(read_copy).await {
+                Ok((Ok(_), devices)) if devices.has_missed() => devices,
+                Ok((file, devices)) => return Ok(file.flatten().map(|file| (file, devices))),
+                Err(panic) => return Ok(Err(panic.into())),
+            };
+            Box::pin(devices.look_up_missed(client)).await?;
+        }
     }
 }
 

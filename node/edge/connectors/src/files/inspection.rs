@@ -5,19 +5,19 @@ use std::sync::Arc;
 
 use kvarter_conventions::text::Encoding;
 use kvarter_import::remark::LikelyEncoding;
-use kvarter_import::sheet::{is_garbled_utf_8, malformed_line};
+use kvarter_import::sheet::{FILE_BYTES_MAX, is_garbled_utf_8, malformed_line};
 use kvarter_kit::part::{Fault, Inspection};
 
-use super::copy::{FILE_BYTES_MAX, LocalCopy};
+use super::copy::LocalCopy;
 use super::delivery::encoding_key;
 use super::folder::{Folder, FolderEntry};
-use super::names::{DONE, REFUSED, is_ignored};
+use super::names::{DONE, NamePattern, REFUSED, is_ignored, is_selected};
 
 /// Two weeks of nightly files. A single file may be valid UTF-8 only because it has no letter beyond ASCII.
 const RECENT_FILES: usize = 14;
 
 /// Names the newest file that the connector would refuse or garble because of its encoding.
-pub(super) async fn run(folder: &Folder, encoding: Encoding) -> Inspection {
+pub(super) async fn run(folder: &Folder, patterns: &[NamePattern], encoding: Encoding) -> Inspection {
     let mut inspection = Inspection::default();
     let mut files = Vec::new();
     for subfolder in ["", DONE, REFUSED] {
@@ -25,6 +25,7 @@ pub(super) async fn run(folder: &Folder, encoding: Encoding) -> Inspection {
         files.extend(folder.list(subfolder).await.unwrap_or_default());
     }
     files.retain(|file| file.is_file && file.bytes <= FILE_BYTES_MAX && !is_ignored(&file.name()));
+    files.retain(|file| is_selected(&file.name(), patterns));
     files.sort_by_key(|file| Reverse(file.modified_us));
     for file in files.iter().take(RECENT_FILES) {
         let name = file.name();
@@ -70,11 +71,11 @@ mod tests {
         std::fs::create_dir(dir.path().join(DONE)).unwrap();
         std::fs::write(dir.path().join("letter.pdf"), b"%PDF-1.4\n\xe2\xe3").unwrap();
         let folder = Folder::Directory(dir.path().to_owned());
-        assert_eq!(run(&folder, Encoding::default()).await.faults, []);
+        assert_eq!(run(&folder, &[], Encoding::default()).await.faults, []);
         std::fs::write(dir.path().join("done/monday.csv"), b"id;vej\n1;M\xf8llestien\n").unwrap();
-        let cause = run(&folder, Encoding::default()).await.faults.remove(0).cause;
+        let cause = run(&folder, &[], Encoding::default()).await.faults.remove(0).cause;
         assert!(cause.contains("`monday.csv` in line 2") && cause.contains("windows-1252"), "{cause}");
-        assert_eq!(run(&folder, "windows-1252".parse().unwrap()).await.faults, []);
+        assert_eq!(run(&folder, &[], "windows-1252".parse().unwrap()).await.faults, []);
     }
 
     #[tokio::test]
@@ -83,9 +84,9 @@ mod tests {
         let (folder, encoding) = (Folder::Directory(dir.path().to_owned()), "windows-1252".parse().unwrap());
         std::fs::write(dir.path().join("plain.csv"), "id;vej\n1;Algade\n").unwrap();
         std::fs::write(dir.path().join("marked.csv"), "\u{feff}id;vej\n1;Møllestien\n").unwrap();
-        assert_eq!(run(&folder, encoding).await.faults, []);
+        assert_eq!(run(&folder, &[], encoding).await.faults, []);
         std::fs::write(dir.path().join("other.csv"), "id;vej\n1;Møllestien\n").unwrap();
-        let cause = run(&folder, encoding).await.faults.remove(0).cause;
+        let cause = run(&folder, &[], encoding).await.faults.remove(0).cause;
         assert!(cause.contains("in UTF-8, such as `other.csv`"), "{cause}");
     }
 }

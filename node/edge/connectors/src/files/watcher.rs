@@ -25,11 +25,12 @@ use tokio::time::{Instant, sleep};
 use super::Files;
 use super::copy::{self, DeliveryIds, FetchedFile};
 use super::coverage::Coverage;
+use super::crashes::{self, CrashMarks};
 use super::delivery::Courier;
 use super::expiry::{self, Keep};
 use super::folder::FolderEntry;
 use super::inbox::Inbox;
-use super::names::{AGAIN_PREFIX, DONE, REFUSED, id_in, is_ignored, reason_beside, with_id, without_id};
+use super::names::{AGAIN_PREFIX, DONE, REFUSED, id_in, is_ignored, is_selected, reason_beside, with_id, without_id};
 use super::punctuality::Punctuality;
 use super::records::{DeliveryRecord, DeliveryRecords};
 use super::undone::UndoMarks;
@@ -52,6 +53,7 @@ pub(super) struct Watcher<'a> {
     files: &'a Files,
     directory: &'a Directory<'a>,
     lease: &'a Lease,
+    crash_marks: &'a CrashMarks<'a>,
     records: DeliveryRecords<'a>,
     ids: DeliveryIds,
     inbox: Inbox,
@@ -98,6 +100,7 @@ impl<'a> Watcher<'a> {
         files: &'a Files,
         directory: &'a Directory<'a>,
         lease: &'a Lease,
+        crash_marks: &'a CrashMarks<'a>,
     ) -> anyhow::Result<Self> {
         let client = directory.client;
         let connector = &directory.owner.connector;
@@ -108,6 +111,7 @@ impl<'a> Watcher<'a> {
             files,
             directory,
             lease,
+            crash_marks,
             records: DeliveryRecords { client, connector },
             ids: DeliveryIds::new(connector, &files.options.words),
             inbox: Inbox::new(files.settle),
@@ -156,16 +160,17 @@ impl<'a> Watcher<'a> {
         self.sweep().await?;
         self.undo_marks = UndoMarks::among(&listed);
         Box::pin(self.mark_undos()).await;
-        listed.retain(|entry| !is_ignored(&entry.name()));
+        Box::pin(self.crash_marks.delete_outdated(&listed, &self.ids)).await;
+        listed.retain(|entry| !is_ignored(&entry.name()) && is_selected(&entry.name(), &self.files.patterns));
         let (files, others): (Vec<_>, Vec<_>) = listed.into_iter().partition(|entry| entry.is_file);
         self.note_passed_over(&others);
         let ready = self.inbox.update(files, Instant::now());
         let arrivals: BTreeSet<String> = ready.iter().map(|entry| self.ids.of_arrival(entry)).collect();
         self.unmoved.retain(|arrival, _| arrivals.contains(arrival));
 
-        let mut courier = Courier::new(self.directory, &options.readings);
+        let courier = Courier::new(self.directory, &options.readings);
         for entry in &ready {
-            let attempt = Box::pin(self.count(entry, &mut courier)).await;
+            let attempt = Box::pin(self.attempt(entry, &courier)).await;
             match attempt.with_context(|| format!("`{}` cannot be stored yet", entry.name()))? {
                 Attempt::Counted(record) => self.put_away(entry, record).await,
                 Attempt::Changed => {}
@@ -175,15 +180,34 @@ impl<'a> Watcher<'a> {
         self.report_punctuality().await
     }
 
-    /// Stores or refuses a file and records that, unless it has been done before.
-    async fn count(&mut self, entry: &FolderEntry, courier: &mut Courier<'_>) -> anyhow::Result<Attempt> {
+    /// Fetches and counts a file, unless that has ended the connector too often.
+    async fn attempt(&mut self, entry: &FolderEntry, courier: &Courier<'_>) -> anyhow::Result<Attempt> {
         let arrival = self.ids.of_arrival(entry);
         if let Some(unmoved) = self.unmoved.remove(&arrival) {
             return Ok(Attempt::Counted(unmoved.record));
         }
-        let Some(mut fetched) = copy::fetch(&self.files.folder, entry, &self.ids).await? else {
-            return Ok(Attempt::Changed);
+        let crash_marks = self.crash_marks;
+        let Some(mark) = Box::pin(crash_marks.next(&arrival)).await? else {
+            let unread = FetchedFile::unread(arrival, crashes::REFUSAL.to_owned());
+            return Box::pin(self.count(entry, unread, courier)).await;
         };
+        let counting = Box::pin(async {
+            match copy::fetch(&self.files.folder, entry, &self.ids).await? {
+                Some(fetched) => Box::pin(self.count(entry, fetched, courier)).await,
+                None => Ok(Attempt::Changed),
+            }
+        });
+        Box::pin(crash_marks.during(&mark, counting)).await
+    }
+
+    /// Stores or refuses a file and records that, unless it has been done before.
+    async fn count(
+        &mut self,
+        entry: &FolderEntry,
+        mut fetched: FetchedFile,
+        courier: &Courier<'_>,
+    ) -> anyhow::Result<Attempt> {
+        let arrival = self.ids.of_arrival(entry);
         if fetched.ends_within_line && self.inbox.postpone(entry, Instant::now()) {
             return Ok(Attempt::Postponed);
         }
@@ -248,7 +272,7 @@ impl<'a> Watcher<'a> {
         entry: &FolderEntry,
         FetchedFile { id, copy, .. }: FetchedFile,
         repeats: i64,
-        courier: &mut Courier<'_>,
+        courier: &Courier<'_>,
     ) -> anyhow::Result<DeliveryRecord> {
         let earlier = self.earlier_delivery(entry).await?;
         // A file that is put back is meant to be stored now, however old it is.

@@ -123,7 +123,8 @@ impl FeedServer {
 
 /// Decodes a feed, which may be compressed with gzip.
 pub(super) fn decode(bytes: &[u8], content: Content) -> Result<FeedMessage, String> {
-    let plain = bytes.starts_with(&GZIP_MAGIC).then(|| decompress(bytes, FEED_BYTES_MAX)).transpose()?;
+    let plain = bytes.starts_with(&GZIP_MAGIC).then(|| decompress(bytes, FEED_BYTES_MAX));
+    let plain = plain.transpose().map_err(|failure| failure.reason)?;
     let bytes = plain.as_deref().unwrap_or(bytes);
     let cause = match FeedMessage::decode(bytes) {
         Ok(feed) if feed.header.is_some() => {

@@ -9,7 +9,7 @@ use serde_json::{Map, Value as Json};
 
 use crate::connector::Kinds;
 use crate::mapping::{MESSAGE_ELEMENTS_MAX, read_time};
-use crate::observation::{Address, Field, Message, Observation, Refusal, is_same_name};
+use crate::observation::{Address, Dating, Field, Message, Observation, Refusal, is_same_name};
 use crate::values::{point, shown, text};
 
 pub(super) const UPSERT_PATH: &str = "/ngsi-ld/v1/entityOperations/upsert";
@@ -84,7 +84,9 @@ impl Entities {
             time: TIME_MEMBERS.iter().find_map(|name| member(name).filter(|it| !it.is_null())).map(time).transpose()?,
             fields: attributes.map(|(name, attribute)| field(name, default_instance(attribute))).collect(),
             is_uncertain: false,
+            is_in_service: false,
             is_revisable: false,
+            dating: Dating::Present,
             promises: None,
         })
     }

@@ -14,7 +14,7 @@ use super::{IntakeOutcome, note_sender};
 use crate::directory::Directory;
 use crate::last_readings::Placement;
 use crate::naming::Naming;
-use crate::observation::{Fitted, FittedValue, OFFLINE, Observation, listed};
+use crate::observation::{Dating, Fitted, FittedValue, OFFLINE, Observation, listed};
 use crate::revisions::{Novelty, Revisions};
 use crate::values::out_of_range;
 
@@ -92,6 +92,11 @@ impl Reported {
             let novelty =
                 if observation.is_revisable { round.revisions.novelty(name, &fitted, directory) } else { Novelty::New };
             let FittedValue { attribute, value, time } = fitted;
+            let novelty = match (novelty, observation.dating) {
+                (Novelty::New, Dating::EarlierSender) => time.map_or(novelty, Novelty::Revision),
+                (Novelty::Revision(_), Dating::BeforeExchange) => Novelty::New,
+                _ => novelty,
+            };
             if let Some(warning) = out_of_range(&value, attribute) {
                 directory.health.warn_once(&attribute.name, format_args!("{}: {warning}", name.short()));
             }
@@ -119,7 +124,8 @@ impl Reported {
                         }
                     });
                 }
-                Some(Placement::Late(lateness)) if lateness > SUSPECT_LATENESS => {
+                // A poll fetches its backlog beside the present values.
+                Some(Placement::Late(lateness)) if lateness > SUSPECT_LATENESS && !observation.is_revisable => {
                     let notice = format!(
                         "{} has newer values than those of {time:.0}, which are only in its history. Is a clock wrong?",
                         name.short()
@@ -168,7 +174,7 @@ async fn queue(
 /// Returns whether this message shows that a device which was offline is back. This has to be inferred, since not every
 /// source reports that a device is back online.
 fn has_returned(name: &DeviceName, observation: &Observation, arrived: Timestamp, directory: &Directory<'_>) -> bool {
-    let time = observation.time.unwrap_or(arrived);
+    let time = if observation.is_in_service { arrived } else { observation.time.unwrap_or(arrived) };
     let was_offline = directory.with_readings(name, |last| last.was_offline_before(time)) == Some(true);
     let shows_online = !observation.is_uncertain && observation.fields.iter().all(|field| field.name != OFFLINE);
     (was_offline || directory.doubts_offline) && shows_online

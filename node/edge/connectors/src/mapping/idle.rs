@@ -27,6 +27,7 @@ impl File {
             ("device", changes(self.device.as_ref(), format.device.as_ref())),
             ("dev_eui", changes(self.dev_eui.as_ref(), format.dev_eui.as_ref())),
             ("time", changes(self.time.as_ref(), format.time.as_ref())),
+            ("ttl", changes(self.ttl.as_ref(), format.ttl.as_ref())),
             ("ignore", changes(self.ignore.as_ref(), format.ignore.as_ref())),
             ("state_topic", changes(self.state_topic.as_ref(), format.state_topic.as_ref())),
             ("availability", changes(self.availability.as_ref(), format.availability.as_ref())),
@@ -62,6 +63,7 @@ impl Mapping {
             ("down", is_mqtt && self.changes("down") && file.down.topic.is_none(), "it needs `down.topic`"),
             ("state_topic", !is_mqtt && self.changes("state_topic"), only_mqtt),
             ("refusal_status", !is_http && self.changes("refusal_status"), "only the HTTP connector uses it"),
+            ("ttl", !is_polled && self.changes("ttl"), "only the connector for web APIs uses it"),
             ("ignore", is_polled && self.changes("ignore"), "an answer has no topic"),
             ("availability", is_polled && self.changes("availability"), only_mqtt),
             (

@@ -24,9 +24,6 @@ const SHARED_BYTES_MAX: usize = 256;
 /// How far the timestamp in a message may differ from the time at which the network server received it.
 const TRANSIT: SignedDuration = SignedDuration::from_secs(10);
 
-/// What each element of a message has become; `None` for one that is skipped.
-pub(crate) type Elements = Vec<Option<Result<Observation, Refusal>>>;
-
 pub(crate) struct Converted {
     pub(crate) message: Message,
     /// A notice for the operator, if a wrong timestamp was replaced by the network server's time.
@@ -34,30 +31,31 @@ pub(crate) struct Converted {
 }
 
 /// The data that is common to all array elements of one incoming message, while the message is converted.
-struct Context<'a> {
+pub(super) struct Context<'a> {
     /// The named parts of the message's topic.
-    parts: Vec<(&'a str, &'a str)>,
-    now: Timestamp,
+    pub(super) parts: Vec<(&'a str, &'a str)>,
+    pub(super) now: Timestamp,
     /// A wrong timestamp that was found in the message and replaced.
-    wrong_time: Option<String>,
+    pub(super) wrong_time: Option<String>,
 }
 
 /// An element of a message's array, or the whole message.
 #[derive(Clone, Copy)]
-struct Element<'a> {
-    own: &'a Json,
+pub(super) struct Element<'a> {
+    pub(super) own: &'a Json,
     /// The enclosing message, if this is an element of an array.
-    outer: Option<&'a Json>,
+    pub(super) outer: Option<&'a Json>,
 }
 
 impl<'a> Element<'a> {
+    /// An element's own `null` is no value, and hides the value of the enclosing message.
     fn at(self, pointer: &Pointer) -> Option<&'a Json> {
         let is_small = |json: &&Json| match json {
             Json::String(text) => text.len() <= SHARED_BYTES_MAX,
             _ => json.is_number() || json.is_boolean(),
         };
-        let own = self.own.pointer(&pointer.0).filter(|json| !json.is_null());
-        own.or_else(|| self.outer?.pointer(&pointer.0).filter(is_small))
+        let found = self.own.pointer(&pointer.0).or_else(|| self.outer?.pointer(&pointer.0).filter(is_small));
+        found.filter(|json| !json.is_null())
     }
 
     fn first(self, pointers: Option<&FirstOf<Pointer>>) -> Option<&'a Json> {
@@ -145,42 +143,20 @@ impl Mapping {
 
     fn observe_all(&self, payload: &[u8], ctx: &mut Context<'_>) -> Result<Vec<Result<Observation, Refusal>>, Refusal> {
         let message = self.parse(payload)?;
-        Ok(self.observe_each(&message, MESSAGE_ELEMENTS_MAX, ctx)?.into_iter().flatten().collect())
-    }
-
-    /// Converts each element of the answer of a web API, which has no topic.
-    pub(crate) fn observe_answer(
-        &self,
-        answer: &Json,
-        elements_max: usize,
-        now: Timestamp,
-    ) -> Result<Elements, Refusal> {
-        self.observe_each(answer, elements_max, &mut Context { parts: Vec::new(), now, wrong_time: None })
-    }
-
-    /// The refusal for an element without a time, if the user's mapping says where the time is.
-    pub(crate) fn lacks_time(&self) -> Option<Refusal> {
-        if !self.changes("time") {
-            return None;
+        let elements = self.elements(&message)?;
+        if elements.len() > MESSAGE_ELEMENTS_MAX {
+            return Err(format!("it has {} elements, and the limit is {MESSAGE_ELEMENTS_MAX}", elements.len()));
         }
-        let pointers = listed(self.file.time.as_ref()?.0.iter().map(|pointer| pointer.0.as_str()));
-        Some(format!("it has no time at `{pointers}`: check `time` in the mapping"))
+        let outer = self.file.each.is_some().then_some(&message);
+        Ok(elements.iter().filter_map(|own| self.observe(Element { own, outer }, ctx).transpose()).collect())
     }
 
-    fn observe_each(&self, message: &Json, elements_max: usize, ctx: &mut Context<'_>) -> Result<Elements, Refusal> {
-        let elements = match &self.file.each {
-            Some(each) => {
-                let array = message.pointer(&each.0).and_then(Json::as_array);
-                Some(array.ok_or_else(|| format!("it has no array at `{}`", each.0))?)
-            }
-            None => message.as_array(),
+    pub(super) fn elements<'j>(&self, message: &'j Json) -> Result<&'j [Json], Refusal> {
+        let Some(each) = &self.file.each else {
+            return Ok(message.as_array().map_or(std::slice::from_ref(message), Vec::as_slice));
         };
-        let elements = elements.map_or(std::slice::from_ref(message), Vec::as_slice);
-        if elements.len() > elements_max {
-            return Err(format!("it has {} elements, and the limit is {elements_max}", elements.len()));
-        }
-        let outer = self.file.each.is_some().then_some(message);
-        Ok(elements.iter().map(|own| self.observe(Element { own, outer }, ctx).transpose()).collect())
+        let array = message.pointer(&each.0).and_then(Json::as_array);
+        array.map(Vec::as_slice).ok_or_else(|| format!("it has no array at `{}`", each.0))
     }
 
     fn parse(&self, payload: &[u8]) -> Result<Json, Refusal> {
@@ -193,12 +169,16 @@ impl Mapping {
 
     /// Converts one element of a message. Returns `None` if `skip_unless` says so, and for an event without a payload,
     /// such as a LoRaWAN join.
-    fn observe(&self, element: Element<'_>, ctx: &mut Context<'_>) -> Result<Option<Observation>, Refusal> {
-        let condition = self.file.skip_unless.as_ref().and_then(|pointer| element.at(pointer));
-        if condition.and_then(boolean) == Some(false) {
+    pub(super) fn observe(&self, element: Element<'_>, ctx: &mut Context<'_>) -> Result<Option<Observation>, Refusal> {
+        let stated = |key: &Option<Pointer>| key.as_ref().and_then(|it| boolean(element.at(it)?));
+        let is_in_service = stated(&self.file.offline_unless);
+        if is_in_service == Some(false) {
+            return Ok(Some(Observation { fields: vec![Field::new(OFFLINE, true)], ..self.device(element, ctx)? }));
+        }
+        if stated(&self.file.skip_unless) == Some(false) {
             return Ok(None);
         }
-        let device = self.device(element, ctx)?;
+        let device = Observation { is_in_service: is_in_service.is_some(), ..self.device(element, ctx)? };
         let fields = self.fields(element);
         let has_values = fields.as_ref().is_ok_and(|fields| fields.iter().any(Field::has_value));
         let is_nothing = |payload: &Json| *payload == 0 || *payload == "";
@@ -212,7 +192,7 @@ impl Mapping {
 
     /// Returns an observation that identifies the device but has no values yet. If the mapping file reads the device's
     /// id or district from the payload, that overrides the one in the topic.
-    fn device(&self, element: Element<'_>, ctx: &Context<'_>) -> Result<Observation, Refusal> {
+    pub(super) fn device(&self, element: Element<'_>, ctx: &Context<'_>) -> Result<Observation, Refusal> {
         let file = &self.file;
         let part = |name| ctx.parts.iter().find(|(part, _)| *part == name).map(|(_, value)| (*value).to_owned());
         let text_at = |pointers: &Option<FirstOf<Pointer>>| text(element.first(pointers.as_ref())?);
@@ -304,7 +284,8 @@ impl Mapping {
             &file.time,
             &file.server_time,
         ];
-        let mut pointers = keys.into_iter().flatten().flat_map(|key| &key.0).chain(&file.skip_unless);
+        let conditions = file.skip_unless.iter().chain(&file.offline_unless);
+        let mut pointers = keys.into_iter().flatten().flat_map(|key| &key.0).chain(conditions);
         pointers.any(|pointer| pointer.0.rsplit_once('/') == Some((object.0.as_str(), name)))
     }
 

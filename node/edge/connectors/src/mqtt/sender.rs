@@ -172,11 +172,16 @@ mod tests {
 
     /// Publishes three messages to a broker whose answers are already waiting.
     async fn publish_with(answers: &[u8]) -> Result<(), String> {
+        publish_within(answers, 9).await
+    }
+
+    /// Each message takes 9 bytes.
+    async fn publish_within(answers: &[u8], packet_bytes_max: usize) -> Result<(), String> {
         let (socket, mut broker) = tokio::io::duplex(64 << 10);
         broker.write_all(answers).await.unwrap();
         let socket: Box<dyn Socket> = Box::new(socket);
         let mut connection =
-            SenderConnection { socket: BufReader::new(socket), version: Version::V5, window: 2, packet_bytes_max: 100 };
+            SenderConnection { socket: BufReader::new(socket), version: Version::V5, window: 2, packet_bytes_max };
         let message = MqttMessage { topic: "a".to_owned(), payload: b"1".to_vec() };
         connection.publish(vec![message; 3]).await.map_err(|error| error.to_string())
     }
@@ -188,6 +193,8 @@ mod tests {
         assert!(silent.starts_with("it has not answered"), "{silent}");
         let refused = publish_with(b"\x40\x03\0\x01\x87").await.unwrap_err();
         assert!(refused.starts_with("it refuses a message"), "{refused}");
+        let too_large = publish_within(b"", 8).await.unwrap_err();
+        assert!(too_large.starts_with("a message has 9 bytes, but it takes only 8"), "{too_large}");
     }
 
     #[tokio::test(start_paused = true)]

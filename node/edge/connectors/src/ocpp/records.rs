@@ -12,6 +12,7 @@ use kvarter_conventions::name_part;
 use kvarter_kit::{or_empty, through_outages};
 use kvarter_records::kinds::charging_token::{EXPIRES_AT, STATUS, Status, TOKEN};
 use kvarter_records::kinds::{self, ChargingToken, charging_session};
+use kvarter_records::lookup::moves;
 use kvarter_records::{Kind as _, Record};
 use tokio::sync::{Mutex, Notify, mpsc, oneshot};
 use tokio::time::{Instant, sleep};
@@ -20,7 +21,6 @@ use super::renewal::renewal;
 use super::session::{ChargingSession, Stage, Transaction, record_name};
 use crate::connector::CITY;
 use crate::health::Health;
-use crate::unbound::moves;
 
 /// How long the list of tokens is cached. A token that was blocked or removed is still accepted for this long.
 const TOKENS_KEPT: Duration = Duration::from_secs(10);

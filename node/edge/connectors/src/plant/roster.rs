@@ -11,6 +11,7 @@ use kvarter_api::{ApiError, DeviceName};
 use kvarter_conventions::time::DAY_S;
 use kvarter_kit::{through_outages, whole};
 use kvarter_records::fieldbus;
+use kvarter_records::lookup::moves;
 use tokio::sync::mpsc;
 use tokio::time::{Instant, sleep};
 
@@ -22,7 +23,6 @@ use crate::connector::Kinds;
 use crate::directory::Directory;
 use crate::listing;
 use crate::observation::{Refusal, is_same_name, listed, quoted};
-use crate::unbound::moves;
 
 /// The pause between two listings of the twins is this multiple of the last listing's duration, clamped to the two
 /// bounds below.

@@ -2,15 +2,17 @@
 
 use std::collections::{BTreeMap, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash as _, Hasher as _};
+use std::time::Duration;
 
-use jiff::{SignedDuration, Timestamp};
+use jiff::Timestamp;
+use kvarter_conventions::time::HOUR;
 
 use crate::clock::AHEAD;
 use crate::mapping::Mapping;
 use crate::observation::{Message, Observation, Refusal};
 
-/// How long the details of devices are used before they are fetched again.
-const DETAILS_AGE: SignedDuration = SignedDuration::from_hours(1);
+/// The details of devices are fetched again after this time, or earlier if their answer says so.
+const DETAILS_AGE_MAX: Duration = HOUR;
 
 /// One element of an answer, as the mapping has read it.
 pub(super) type Row = Result<Observation, Refusal>;
@@ -27,28 +29,18 @@ pub(super) fn have_same_devices_and_times(first: &[Row], second: &[Row]) -> bool
     first.eq(second)
 }
 
-/// Refuses the rows in which the mapping's own `time` finds nothing. The rows of a window are from the past, so the
-/// time of the poll would be wrong for them.
-pub(super) fn refuse_untimed(rows: &mut [Row], mapping: &Mapping) {
-    let Some(refusal) = mapping.lacks_time() else { return };
-    for row in rows {
-        if row.as_ref().is_ok_and(|row| row.time.is_none()) {
-            *row = Err(refusal.clone());
-        }
-    }
-}
-
 /// Sorts each device's rows by time, so that none is stored as late, and leaves one row for each time.
-pub(super) fn in_order(rows: Vec<Row>, mapping: &Mapping) -> Vec<Row> {
-    let mut ordered = Vec::new();
-    let mut by_device = BTreeMap::<_, Vec<Observation>>::new();
-    for row in rows {
-        match row {
-            Ok(row) => by_device.entry((row.district.clone(), row.address.id.clone())).or_default().push(row),
-            Err(refusal) => ordered.push(Err(refusal)),
-        }
+pub(super) fn in_order(mut rows: Vec<Row>, mapping: &Mapping) -> Vec<Row> {
+    fn device(row: &Row) -> Option<(&Option<String>, &str)> {
+        row.as_ref().ok().map(|row| (&row.district, row.address.id.as_str()))
     }
-    ordered.extend(by_device.into_values().flat_map(|series| by_time(series, mapping).into_values()).map(Ok));
+    rows.sort_by(|one, other| device(one).cmp(&device(other)));
+    let mut ordered = Vec::with_capacity(rows.len());
+    for series in rows.chunk_by_mut(|one, other| device(one) == device(other)) {
+        ordered.extend(series.iter().filter(|row| row.is_err()).cloned());
+        let series = series.iter_mut().flatten().map(std::mem::take).collect();
+        ordered.extend(by_time(series, mapping).into_values().map(Ok));
+    }
     ordered
 }
 
@@ -57,7 +49,10 @@ pub(super) fn in_order(rows: Vec<Row>, mapping: &Mapping) -> Vec<Row> {
 fn by_time(series: Vec<Observation>, mapping: &Mapping) -> BTreeMap<Option<Timestamp>, Observation> {
     let is_newest_first = series.first().map(|row| row.time) > series.last().map(|row| row.time);
     let mut by_time = BTreeMap::<Option<Timestamp>, Observation>::new();
+    // A row that says that the device is offline has no time, and may be the newest.
+    let is_offline = series.iter().any(|row| row.is_offline() == Some(true));
     for mut row in series {
+        row.is_in_service &= !is_offline;
         if let Some(mut first) = by_time.remove(&row.time) {
             match row.time.and_then(|time| mapping.repeated_time(time)) {
                 Some([earlier, later]) => {
@@ -82,25 +77,32 @@ fn by_time(series: Vec<Observation>, mapping: &Mapping) -> BTreeMap<Option<Times
 pub(super) struct Details {
     /// By the devices' ids. `None` for a device that had rows, but no details.
     devices: HashMap<String, Option<Observation>>,
-    fetched_at: Option<Timestamp>,
+    valid_until: Option<Timestamp>,
+    /// Why the last call has failed, and from when the server allows the next one.
+    pub(super) failure: Option<(String, Timestamp)>,
 }
 
 impl Details {
     /// Whether the details are old, or `rows` have a new device, which must not be registered without its place.
     pub(super) fn are_due(&self, rows: &[Row], now: Timestamp) -> bool {
-        let are_old = self.fetched_at.is_none_or(|time| now.duration_since(time) >= DETAILS_AGE);
-        are_old || rows.iter().flatten().any(|row| !self.devices.contains_key(&row.address.id))
+        self.valid_until.is_none_or(|time| now >= time) || !rows.iter().all(|row| self.covers(row))
     }
 
-    pub(super) fn replace(&mut self, details: Vec<Row>, rows: &[Row], now: Timestamp) {
+    /// Whether the details were fetched while the device of `row` existed.
+    pub(super) fn covers(&self, row: &Row) -> bool {
+        row.as_ref().ok().is_none_or(|row| self.devices.contains_key(&row.address.id))
+    }
+
+    pub(super) fn replace(&mut self, details: Vec<Row>, rows: &[Row], ttl: Option<Duration>, now: Timestamp) {
         self.devices = rows.iter().flatten().map(|row| (row.address.id.clone(), None)).collect();
         self.devices.extend(details.into_iter().flatten().map(|row| (row.address.id.clone(), Some(row))));
-        self.fetched_at = Some(now);
+        self.failure = None;
+        self.valid_until = Some(now + ttl.unwrap_or(DETAILS_AGE_MAX).min(DETAILS_AGE_MAX));
     }
 
-    /// Gives each row what it lacks itself.
+    /// Gives each row what it lacks itself. A row that only says that its device is offline stays as it is.
     pub(super) fn add_to(&self, rows: &mut [Row]) {
-        for row in rows.iter_mut().flatten() {
+        for row in rows.iter_mut().flatten().filter(|row| row.is_offline().is_none()) {
             let Some(Some(details)) = self.devices.get(&row.address.id) else { continue };
             row.title = row.title.take().or_else(|| details.title.clone());
             row.district = row.district.take().or_else(|| details.district.clone());

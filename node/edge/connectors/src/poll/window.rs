@@ -1,6 +1,4 @@
-//! Decides which span of time a poll asks for, and writes it into the API's address. Pure.
-//!
-//! The *position* is the end of the last window whose values are all stored.
+//! The options for a poll's windows of time, and how a window is written into the API's address. Pure.
 
 use std::time::Duration;
 
@@ -13,6 +11,7 @@ use kvarter_conventions::time::{DAY, HOUR};
 use kvarter_kit::parse_duration;
 use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 
+use super::progress::Limits;
 use crate::arguments::positive_duration;
 use crate::key_error::{at_key, require};
 
@@ -21,7 +20,7 @@ pub(super) const UNTIL: &str = "{until}";
 
 const RFC_3339: &str = "%Y-%m-%dT%H:%M:%SZ";
 /// Each window begins this long before the position, for values that were on their way and for clocks that differ.
-const OVERLAP: Duration = Duration::from_mins(5);
+pub(super) const OVERLAP: Duration = Duration::from_mins(5);
 /// The hours of the day on which summer time ends. No format is coarser than a day.
 const LONGEST_DAY_HOURS: usize = 25;
 const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'.').remove(b':');
@@ -40,7 +39,7 @@ pub(super) struct WindowArguments {
     /// The longest outage that is caught up. Set it to how long the API keeps its values
     #[arg(long, value_name = "TIME", default_value = "30d", value_parser = positive_duration)]
     catch_up: Duration,
-    /// How much of an outage one poll catches up
+    /// The most of an outage that one call catches up. Windows get shorter by themselves if the API needs that
     #[arg(long, value_name = "TIME", default_value = "1d", value_parser = positive_duration)]
     step: Duration,
 }
@@ -48,17 +47,18 @@ pub(super) struct WindowArguments {
 pub(super) struct Windows {
     format: String,
     zone: TimeZone,
-    /// How long before the position a window begins.
-    lookback: Duration,
-    backfill: Duration,
-    catch_up: Duration,
-    step: Duration,
 }
 
-#[derive(Debug, PartialEq)]
+#[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) struct Window {
     pub(super) since: Timestamp,
     pub(super) until: Timestamp,
+}
+
+impl Window {
+    pub(super) fn length(self) -> Duration {
+        self.until.duration_since(self.since).unsigned_abs()
+    }
 }
 
 impl WindowArguments {
@@ -66,18 +66,23 @@ impl WindowArguments {
         self.window_format.is_some()
     }
 
-    /// `delay` is how old a value may be when the API first has it.
-    pub(super) fn windows(self, delay: Duration) -> anyhow::Result<Windows> {
+    /// `delay` is how old a value may be when the API first has it. An `address` without a window has no backlog.
+    pub(super) fn limits(&self, address: &str, every: Duration, delay: Duration) -> Limits {
+        let present = Limits { every, lookback: delay.saturating_add(OVERLAP), step: self.step, ..Limits::default() };
+        if !address.contains(SINCE) {
+            return present;
+        }
+        let catch_up = self.catch_up.max(self.backfill);
+        Limits { backfill: self.backfill, catch_up, can_shrink: address.contains(UNTIL), ..present }
+    }
+
+    pub(super) fn windows(self) -> anyhow::Result<Windows> {
         let zone =
             self.window_zone.as_deref().map_or(Ok(TimeZone::UTC), |it| DateTimeParser::new().parse_time_zone(it));
         let zone = zone.context("--window-zone must be a time zone, such as Europe/Copenhagen");
         let windows = Windows {
             format: self.window_format.unwrap_or_else(|| RFC_3339.to_owned()),
             zone: zone.map_err(at_key("window_zone"))?,
-            lookback: delay.saturating_add(OVERLAP),
-            backfill: self.backfill,
-            catch_up: self.catch_up.max(self.backfill),
-            step: self.step,
         };
         let has_day = windows.written(Timestamp::UNIX_EPOCH) != windows.written(Timestamp::UNIX_EPOCH + DAY);
         require(has_day, "window_format", "--window-format must be a form of a time or a date, such as %Y-%m-%d")?;
@@ -86,32 +91,11 @@ impl WindowArguments {
 }
 
 impl Windows {
-    pub(super) fn first_position(&self, now: Timestamp) -> Timestamp {
-        before(now, self.backfill)
-    }
-
-    /// Returns the position from which a connector continues. A `stored` one in the future comes from a clock that was
-    /// wrong, and says nothing about which values are stored. The connector then begins as a new one does.
-    pub(super) fn resumed_position(&self, stored: Option<Timestamp>, now: Timestamp) -> Timestamp {
-        stored.filter(|stored| before(*stored, OVERLAP) <= now).unwrap_or_else(|| self.first_position(now))
-    }
-
-    pub(super) fn oldest_position(&self, now: Timestamp) -> Timestamp {
-        before(now, self.catch_up)
-    }
-
-    /// Returns the window that follows `position`. It ends before `now` while an outage is caught up.
-    pub(super) fn after(&self, position: Timestamp, now: Timestamp) -> Window {
-        let position = position.min(now);
-        let until = position.checked_add(self.step).map_or(now, |until| until.min(now));
-        Window { since: before(position, self.lookback), until }
-    }
-
     /// Replaces `{since}` and `{until}` in `address`.
     ///
     /// The window is widened until its two ends are written differently, since APIs refuse equal dates. It is also
     /// widened beyond the hour that occurs twice when summer time ends, which an API could read either way.
-    pub(super) fn fill(&self, address: &str, window: &Window) -> String {
+    pub(super) fn fill(&self, address: &str, window: Window) -> String {
         let is_clear =
             |time: &Timestamp| !self.zone.to_ambiguous_timestamp(self.zone.to_datetime(*time)).is_ambiguous();
         let earlier = std::iter::successors(Some(window.since), |time| time.checked_sub(HOUR).ok());
@@ -129,6 +113,10 @@ impl Windows {
     }
 }
 
-fn before(time: Timestamp, duration: Duration) -> Timestamp {
+pub(super) fn after(time: Timestamp, duration: Duration) -> Timestamp {
+    time.checked_add(duration).unwrap_or(Timestamp::MAX)
+}
+
+pub(super) fn before(time: Timestamp, duration: Duration) -> Timestamp {
     time.checked_sub(duration).unwrap_or(Timestamp::UNIX_EPOCH).max(Timestamp::UNIX_EPOCH)
 }

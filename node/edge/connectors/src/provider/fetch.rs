@@ -6,7 +6,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use anyhow::Context as _;
-use flate2::read::GzDecoder;
+use flate2::bufread::GzDecoder;
 use http::header::{ACCEPT_ENCODING, CONTENT_ENCODING, EXPIRES, IF_MODIFIED_SINCE, LAST_MODIFIED};
 use http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
 use jiff::Timestamp;
@@ -23,7 +23,9 @@ const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 const ANSWER_BYTES_MAX: usize = 4 << 20;
 const REDIRECTS_MAX: usize = 3;
 /// How much of the text of an error answer is quoted.
-const EXCERPT_BYTES: usize = 160;
+pub(crate) const EXCERPT_BYTES: usize = 240;
+/// The body of an error answer is read only if it is no larger than this.
+const ERROR_BYTES_MAX: usize = 64 << 10;
 
 pub(crate) struct Fetcher {
     client: reqwest::Client,
@@ -55,13 +57,15 @@ pub(crate) struct Reply {
     pub(crate) url: Url,
     pub(crate) status: StatusCode,
     pub(crate) headers: HeaderMap,
-    /// Empty unless the status is a success.
     pub(crate) body: Vec<u8>,
+    /// The headers of the request, whose secrets the body may repeat.
+    pub(crate) sent: HeaderMap,
 }
 
 #[derive(Debug)]
 pub(crate) struct Failure {
     pub(crate) reason: String,
+    pub(crate) kind: FailureKind,
     pub(crate) retry_at_s: Option<i64>,
     /// Whether the server sent an HTTP status, which shows that this machine can reach it.
     pub(crate) is_answered: bool,
@@ -69,9 +73,20 @@ pub(crate) struct Failure {
     pub(crate) suspected_keys: &'static [&'static str],
 }
 
+/// What a caller can do about a failure, apart from trying again later.
+#[derive(Clone, Copy, Debug, PartialEq)]
+pub(crate) enum FailureKind {
+    /// A request for less may succeed.
+    TooLarge,
+    RateLimited,
+    /// The server may have no data for the request.
+    NotFound,
+    Other,
+}
+
 impl From<String> for Failure {
     fn from(reason: String) -> Self {
-        Self { reason, retry_at_s: None, is_answered: false, suspected_keys: &[] }
+        Self { reason, kind: FailureKind::Other, retry_at_s: None, is_answered: false, suspected_keys: &[] }
     }
 }
 
@@ -84,17 +99,22 @@ impl Failure {
 }
 
 impl Reply {
-    /// Fails unless the status is a success.
-    pub(crate) fn check(&self) -> Result<(), Failure> {
-        let reason = match self.status {
+    /// Fails unless the status is a success. The error quotes the server's `reason`, which must have no secrets.
+    pub(crate) fn check(&self, reason: impl FnOnce() -> String) -> Result<(), Failure> {
+        let kind = match self.status {
             status if status.is_success() => return Ok(()),
-            status @ (StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN) => {
-                format!("the server answered {status}: check the key in --header-file or --url-file")
-            }
-            status => explain(status, ""),
+            StatusCode::PAYLOAD_TOO_LARGE => FailureKind::TooLarge,
+            StatusCode::TOO_MANY_REQUESTS => FailureKind::RateLimited,
+            StatusCode::NOT_FOUND => FailureKind::NotFound,
+            _ => FailureKind::Other,
+        };
+        let advice = match self.status {
+            StatusCode::UNAUTHORIZED | StatusCode::FORBIDDEN => ": check the key in --header-file or --url-file",
+            status => advice(status),
         };
         Err(Failure {
-            reason,
+            reason: explain(self.status, &reason()) + advice,
+            kind,
             retry_at_s: retry_at_s(&self.headers, Timestamp::now().as_second()),
             is_answered: true,
             suspected_keys: suspected_keys(self.status),
@@ -136,26 +156,27 @@ impl Fetcher {
         Ok(Self { client: client.build().context("HTTPS cannot be set up")?, proxies })
     }
 
-    async fn send(&self, call: reqwest::RequestBuilder) -> Result<reqwest::Response, String> {
-        self.proxies.send(call).await.map_err(|error| format!("the call failed: {error}"))
-    }
-
     /// Downloads `url`. An error quotes nothing from the request or the response, because either may contain a key.
     pub(crate) async fn download(&self, url: &Url, headers: &HeaderMap, bytes_max: usize) -> Result<Vec<u8>, Failure> {
         let reply = self.get(url, headers, bytes_max).await?;
-        reply.check()?;
+        reply.check(String::new)?;
         Ok(reply.body)
     }
 
     /// Like [`Fetcher::download`], but leaves it to the caller to check the status.
     pub(crate) async fn get(&self, url: &Url, headers: &HeaderMap, bytes_max: usize) -> Result<Reply, Failure> {
         let call = self.client.get(url.clone()).header(ACCEPT_ENCODING, "gzip").headers(headers.clone());
-        let response = self.send(call).await?;
+        let response = self.proxies.send(call).await.map_err(|error| format!("the call failed: {error}"))?;
         let status = response.status();
         let url = response.url().clone();
+        let sent = headers.clone();
         let headers = response.headers().clone();
-        let body = if status.is_success() { read_bytes(response, bytes_max).await? } else { Vec::new() };
-        Ok(Reply { url, status, headers, body })
+        let body = if status.is_success() {
+            read_bytes(response, bytes_max).await?
+        } else {
+            read_bytes(response, ERROR_BYTES_MAX).await.unwrap_or_default()
+        };
+        Ok(Reply { url, status, headers, body, sent })
     }
 
     pub(super) async fn fetch(
@@ -165,23 +186,21 @@ impl Fetcher {
         now_s: i64,
     ) -> Result<Answer, Failure> {
         let failure = |reason: String, retry_at_s| Failure {
-            reason: request.without_token(&reason),
             retry_at_s,
             is_answered: true,
-            suspected_keys: &[],
+            ..request.without_token(&reason).into()
         };
         let last_modified = last_modified.filter(|_| request.is_conditional);
-        let mut call = self.client.get(request.url.clone()).header(ACCEPT_ENCODING, "gzip");
-        if let Some(time) = last_modified {
-            call = call.header(IF_MODIFIED_SINCE, time);
-        }
-        let response = self.send(call).await.map_err(|reason| request.without_token(&reason))?;
-        let status = response.status();
-        let headers = response.headers().clone();
-        let body = read_text(response).await.map(|body| request.without_token(&body));
+        let condition = last_modified.and_then(|time| Some((IF_MODIFIED_SINCE, time.parse().ok()?)));
+        let reply = Box::pin(self.get(&request.url, &HeaderMap::from_iter(condition), ANSWER_BYTES_MAX)).await;
+        let Reply { status, headers, body, .. } =
+            reply.map_err(|failure| Failure { reason: request.without_token(&failure.reason), ..failure })?;
+        let body = decode(&body).map_err(|error| format!("the answer cannot be read: {error}"));
+        let body = body.map(|body| request.without_token(&body));
         let is_unchanged = status == StatusCode::NOT_MODIFIED && last_modified.is_some();
         if !status.is_success() && !is_unchanged {
-            let failure = failure(explain(status, body.as_deref().unwrap_or("")), retry_at_s(&headers, now_s));
+            let reason = explain(status, body.as_deref().unwrap_or("")) + advice(status);
+            let failure = failure(reason, retry_at_s(&headers, now_s));
             return Err(Failure { suspected_keys: suspected_keys(status), ..failure });
         }
         let expires_s = header(&headers, &EXPIRES).and_then(http_time_s);
@@ -194,32 +213,37 @@ impl Fetcher {
     }
 }
 
-async fn read_text(response: reqwest::Response) -> Result<String, String> {
-    let bytes = read_bytes(response, ANSWER_BYTES_MAX).await?;
-    decode(&bytes).map_err(|error| format!("the answer cannot be read: {error}"))
-}
-
 /// Reads the body, and decompresses it if the server has compressed it.
-async fn read_bytes(response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, String> {
-    let is_compressed = header(response.headers(), &CONTENT_ENCODING) == Some("gzip");
+async fn read_bytes(response: reqwest::Response, bytes_max: usize) -> Result<Vec<u8>, Failure> {
+    // RFC 9110, section 8.4.1: codings ignore case, and `x-gzip` means `gzip`.
+    let coding = header(response.headers(), &CONTENT_ENCODING).unwrap_or_default().to_ascii_lowercase();
+    let is_compressed = coding.split(',').any(|coding| matches!(coding.trim(), "gzip" | "x-gzip"));
     let bytes = read_body(response, bytes_max).await.map_err(cause)?;
-    if is_compressed { decompress(&bytes, bytes_max) } else { Ok(bytes) }
+    if is_compressed && !bytes.is_empty() { decompress(&bytes, bytes_max) } else { Ok(bytes) }
 }
 
-pub(crate) fn decompress(gzip: &[u8], bytes_max: usize) -> Result<Vec<u8>, String> {
+/// Reads all members of `gzip`. Unlike `MultiGzDecoder`, it ignores other bytes after them, such as a line break.
+pub(crate) fn decompress(mut gzip: &[u8], bytes_max: usize) -> Result<Vec<u8>, Failure> {
     let mut bytes = Vec::new();
-    let mut decoder = GzDecoder::new(gzip).take(bytes_max as u64 + 1);
-    decoder.read_to_end(&mut bytes).map_err(|error| format!("the answer cannot be decompressed: {error}"))?;
-    if bytes.len() > bytes_max { Err(cause(BodyError::TooLong { bytes_max })) } else { Ok(bytes) }
+    while bytes.len() <= bytes_max {
+        let mut member = GzDecoder::new(&mut gzip).take((bytes_max + 1 - bytes.len()) as u64);
+        member.read_to_end(&mut bytes).map_err(|error| format!("the answer cannot be decompressed: {error}"))?;
+        if bytes.len() <= bytes_max && !gzip.starts_with(b"\x1f\x8b") {
+            return Ok(bytes);
+        }
+    }
+    Err(cause(BodyError::TooLong { bytes_max }))
 }
 
-fn cause(error: BodyError) -> String {
+fn cause(error: BodyError) -> Failure {
     match error {
-        BodyError::TooLong { .. } => error.to_string(),
-        BodyError::Interrupted(error) if error.is_timeout() => {
-            format!("no complete answer within {} s", CALL_TIMEOUT.as_secs())
+        BodyError::TooLong { .. } => {
+            Failure { kind: FailureKind::TooLarge, is_answered: true, ..error.to_string().into() }
         }
-        BodyError::Interrupted(error) => format!("the call failed: {}", anyhow::Error::new(error).root_cause()),
+        BodyError::Interrupted(error) if error.is_timeout() => {
+            format!("no complete answer within {} s", CALL_TIMEOUT.as_secs()).into()
+        }
+        BodyError::Interrupted(error) => format!("the call failed: {}", anyhow::Error::new(error).root_cause()).into(),
     }
 }
 
@@ -231,19 +255,22 @@ fn suspected_keys(status: StatusCode) -> &'static [&'static str] {
     }
 }
 
-fn explain(status: StatusCode, body: &str) -> String {
-    let advice = match status {
+fn advice(status: StatusCode) -> &'static str {
+    match status {
         StatusCode::UNAUTHORIZED => ": check --token-file",
         StatusCode::FORBIDDEN => ": check --contact or --token-file",
         StatusCode::NOT_FOUND => ": check --url",
         _ if status.is_redirection() => ": only redirects within the server are followed, so set --url",
         _ => "",
-    };
+    }
+}
+
+fn explain(status: StatusCode, body: &str) -> String {
     // ENTSO-E gives the reason in a `text` element deep inside an XML document.
     let text = body.split_once("<text>").and_then(|(_, rest)| rest.split('<').next()).unwrap_or(body).trim();
     let is_readable = !text.is_empty() && !text.starts_with('<');
     let excerpt = if is_readable { format!(" ({})", printable(text, EXCERPT_BYTES)) } else { String::new() };
-    format!("the server answered {status}{excerpt}{advice}")
+    format!("the server answered {status}{excerpt}")
 }
 
 fn header<'h>(headers: &'h HeaderMap, name: &HeaderName) -> Option<&'h str> {
@@ -315,8 +342,15 @@ mod tests {
         let (answer, _) = exchange("401 Unauthorized", b"<a><text>s3cret is unknown</text></a>").await;
         let expected = "the server answered 401 Unauthorized (TOKEN is unknown): check --token-file";
         assert_eq!(answer.unwrap_err().reason, expected);
-        let (answer, _) = exchange("200 OK\r\ncontent-encoding: gzip", &gzip(b"no data for s3cret")).await;
+        let (answer, _) = exchange("200 OK\r\ncontent-encoding: GZIP", &gzip(b"no data for s3cret")).await;
         assert_eq!(answer.unwrap().body.unwrap(), "no data for TOKEN");
+    }
+
+    #[test]
+    fn all_members_of_a_compressed_answer_are_read_and_count_towards_its_limit() {
+        let members = [gzip(b"one "), gzip(b"two"), b"\n".to_vec()].concat();
+        assert_eq!(decompress(&members, 7).unwrap(), b"one two");
+        assert_eq!(decompress(&members, 6).unwrap_err().kind, FailureKind::TooLarge);
     }
 
     #[tokio::test(start_paused = true)]

@@ -25,6 +25,7 @@ struct Shard {
     draft: Draft,
     imports: Vec<Vec<IntervalUse>>,
     undone: WithdrawnReadings,
+    only_imports: Option<BTreeSet<String>>,
 }
 
 fn intervals(start_us: i64, length_us: i64, amounts: impl IntoIterator<Item = f64>) -> Vec<IntervalUse> {
@@ -39,7 +40,14 @@ impl Shard {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let store = SegmentStore::open(dir.path()).unwrap();
-        Self { _dir: dir, store, draft: Draft::after(0), imports: Vec::new(), undone: WithdrawnReadings::default() }
+        Self {
+            _dir: dir,
+            store,
+            draft: Draft::after(0),
+            imports: Vec::new(),
+            undone: WithdrawnReadings::default(),
+            only_imports: None,
+        }
     }
 
     fn import(&mut self, intervals: Vec<IntervalUse>) {
@@ -116,7 +124,7 @@ impl Shard {
             series: &[METER],
             recent: &[self.draft.find(METER)],
             undone_imports: &self.undone,
-            claim: &|_, _| true,
+            claim: &|_, row| self.only_imports.as_ref().is_none_or(|ids| row.is_kept_by_imports(ids)),
             is_cancelled: &|| false,
         };
         let alone = many.search_alone(0, &find).unwrap();
@@ -258,7 +266,7 @@ fn a_search_for_some_imports_finds_their_use_even_where_others_have_stated_or_re
         shard.import(intervals(0, HOUR_US, amounts));
     }
     shard.write_file();
-    shard.undone.only_ids.insert("1".to_owned());
+    shard.only_imports = Some(["1".to_owned()].into());
     let page = shard.find(&Reach::Span(0..DAY_US), &|search| search.page(0..DAY_US));
     let found = Vec::from_iter(page.points.iter().map(|point| (point.import.as_deref(), point.stated.unwrap().amount)));
     assert_eq!(found, [1.0, 4.0, 3.0].map(|amount| (Some("1"), amount)));

@@ -244,7 +244,7 @@ test("a file that is damaged, too large or too long is refused with the reason",
   await assert.rejects(preview("x".repeat((2 << 20) + 1)), /larger than 2 MiB/);
   // Half a kilobyte that says: repeat this cell.
   const workbook = await readFile(new URL("fifty-million-cells.ods", import.meta.url), "latin1");
-  await assert.rejects(preview(workbook), /too large when it is unpacked/);
+  assert.match((await preview(workbook)).problem, /too large when it is unpacked/);
   const { problem, rows } = await preview(`id\n${"x\n".repeat(10_001)}`);
   assert.match(problem, /more than 10000 rows/);
   assert.equal(rows, undefined);
@@ -299,14 +299,20 @@ test("the view of the cluster shows where a part runs, and when it runs nowhere"
 
 test("the page of a failing publisher says what it is, and begins with what it has sent", async () => {
   const renewedAt = Math.round(Date.now() / 1000) + 3600;
-  const content = { status: "failing", sort: "publish", leaseHolder: "f40a", renewedAt, verifiedAt: 0, publishedReadings: 512 };
+  const content = { status: "failing", sort: "publish", leaseHolder: "f40a", renewedAt, verifiedAt: 0, publishedReadings: 512, districts: "25=1f;17:old-town,quay 25:hill" };
   await cluster.register([twin("city/part-levels", "part", content, { labels: { part: "levels" } })]);
   await show(page, "/device/city/part-levels", '.twin-head .badge.alarm:has-text("Failing")');
   await page.locator(".twin-place").getByText("Publisher").waitFor();
   const rows = await page.getByRole("table", { name: "Details" }).getByRole("rowheader").allInnerTexts();
-  assert.deepEqual(rows, ["Status", "Published readings", "Last published", "Sort", "Lease holder", "Lease renewed"]);
+  assert.deepEqual(rows, ["Status", "Published readings", "Last published", "Sort", "Lease holder", "Lease renewed", "Selected districts"]);
+  const districts = page.getByRole("row", { name: "Selected districts" });
+  await districts.getByText("Hill, Old town and Quay").waitFor();
   await cluster.set("city/part-levels", "status", { text: "removed" });
   await page.locator(".twin-head .badge.gone").waitFor();
+
+  await cluster.register([twin("city/part-all", "part", { ...content, status: "removed", districts: "25=1f;" }, { labels: { part: "all" } })]);
+  await show(page, "/device/city/part-all", '[data-name="city/part-all"]');
+  await districts.getByText("Whole city").waitFor();
 });
 
 test("a role is granted, its link logs the person in, and revoking one scope keeps the other", async () => {

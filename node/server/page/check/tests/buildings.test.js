@@ -193,6 +193,8 @@ test("a meter's chart, its download and its tenant's data show what is erased, a
   const page = await openPage(browser, cluster, "/device/north/flat?from=2025-12-01&to=2025-12-05", { problems });
   await page.getByText(erased).waitFor();
   await page.getByText("The supplier has estimated").waitFor();
+  const gap = page.getByText("Some of this time has no readings");
+  assert.equal(await gap.count(), 0);
   assert.deepEqual(await drawnRates(page, "north/flat"), [1, null, 3, 4]);
 
   const [download] = await Promise.all([page.waitForEvent("download"), page.getByRole("button", { name: "Download as a spreadsheet" }).click()]);
@@ -202,6 +204,8 @@ test("a meter's chart, its download and its tenant's data show what is erased, a
   await cluster.run("import", "readings", file, "--device=north/copy", "--map=energy=Heat consumption, meter count [kWh]");
   await until("the copy in history", async () => (await drawnRates(page, "north/copy")).includes(4));
   assert.deepEqual(await drawnRates(page, "north/copy"), [1, null, 3, 4]);
+  await show(page, "/device/north/copy?from=2025-12-01&to=2025-12-05", '[data-name="north/copy"]');
+  await gap.waitFor();
 
   await show(page, "/person", ".person form");
   await page.getByLabel("E-mail address or name").fill("Jens Hansen");

@@ -58,6 +58,8 @@ const VIEWS = [
   ["/add?kind=gauge", "#id-hint"],
   ["/edit/works/gauge-0", ".device-form"],
   ["/import", ".drop"],
+  ["/formulas", ".formulas .empty-state"],
+  ["/formulas/new", ".formula-form"],
   ["/cluster", ".tree"],
   ["/connectors", ".empty-state"],
   ["/roles", ".binding"],
@@ -175,6 +177,8 @@ test("a command has its receipts in order, also after a reload, and two clicks s
   await show(page, "/device/works/gauge-1", ".attributes");
   const receipts = page.locator(".receipts > li").first().locator("li");
   const flush = async (/** @type {string} */ seconds) => {
+    // By default, a command expires after 30 s. On a busy machine, the reload takes longer.
+    await page.route(/IssueCommand/, (route) => route.continue({ postData: { ...route.request().postDataJSON(), timeout: "3600s" } }), { times: 1 });
     await page.getByRole("button", { name: "Flush" }).click();
     await type(page.getByLabel("Seconds"), seconds);
     await page.getByRole("button", { name: "Send" }).dblclick();
@@ -192,9 +196,18 @@ test("a command has its receipts in order, also after a reload, and two clicks s
   await flush("7");
   gauge.types("failed the valve is stuck");
   await receipts.getByText("Failed: the valve is stuck").waitFor();
-  // With their ids. A command may come again.
-  const commands = new Set(gauge.lines.filter((line) => line.startsWith("command flush")));
-  assert.equal(commands.size, 2);
+  assert.equal(gauge.lines.filter((line) => line.startsWith("command flush")).length, 2);
+  await gauge.leave();
+});
+
+test("a command gets its last receipt although its stream has broken at every node", async () => {
+  const gauge = await cluster.device("works/gauge-1", "--obey");
+  await page.route(/WatchCommand/, (route) => route.fulfill({ body: "" }), { times: cluster.nodeCount + 1 });
+  await show(page, "/device/works/gauge-1", '[data-name="works/gauge-1"]');
+  await page.getByRole("button", { name: "Flush" }).click();
+  await page.getByLabel("Seconds").fill("11");
+  await page.getByRole("button", { name: "Send" }).click();
+  await page.locator(".receipts > li", { hasText: "Seconds 11" }).getByText("Done").waitFor();
   await gauge.leave();
 });
 

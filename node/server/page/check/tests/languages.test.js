@@ -60,6 +60,8 @@ const VIEWS = [
   ["/device/quay/p1", ".twin .chart canvas"],
   ["/services", ".all-services"],
   ["/indicators", ".indicators td"],
+  ["/formulas", ".formulas .empty-state"],
+  ["/formulas/new", ".formula-form"],
   ["/cluster", ".page:has(.edge-parts) .tree"],
   ["/connectors", ".connector"],
   ["/roles", ".binding"],
@@ -74,6 +76,8 @@ async function fill() {
   await cluster.putKinds({ name: "planner", title: { en: TYPED }, class: "KIND_CLASS_SERVICE" });
   const devices = [
     twin("quay/district", "district", {}, { title: TYPED }),
+    // The area of a warning is its own text, and is the city if the incident has no district yet.
+    twin("city/district", "district", {}, { title: TYPED }),
     twin("quay/l1", "luminaire", {}, { labels: { street: TYPED } }),
     twin("quay/b1", "waste_container"),
     twin("quay/w1", "work_order", { status: "open", device: "l1", description: TYPED }),

@@ -84,6 +84,32 @@ test("an implausible final count can be confirmed, unless it repeats the last ex
   await meter.leave();
 });
 
+test("an exchange that is entered later gets the time of the work, on the town's clock", async () => {
+  const name = "quay/late-meter";
+  await cluster.register([twin(name, "water_meter")]);
+  // The browser logs each refusal as an error, so `problems` is not passed.
+  const page = await openPage(browser, cluster, `/device/${name}`, { timezoneId: "Pacific/Chatham" });
+  const dialog = page.getByRole("dialog");
+  const submit = async (/** @type {string} */ action, /** @type {string} */ time) => {
+    await dialog.getByLabel("Time of the exchange").fill(time);
+    await dialog.getByRole("button", { name: action }).click();
+  };
+  const { timeZone = "UTC" } = await cluster.call("ClusterAdmin/GetClusterStatus");
+  const storedTime = async () => new Date((await stored(name)).sensor?.exchangeTime ?? "").toLocaleString("sv", { timeZone });
+  await page.getByRole("button", { name: "Exchange sensor" }).click();
+  await dialog.getByLabel("ID of the new sensor").fill("70412");
+  await submit("Exchange sensor", "2099-12-01T09:30");
+  await dialog.getByText("The time must be in the past").waitFor();
+  await submit("Exchange sensor", "2025-12-01T09:30");
+  await dialog.waitFor({ state: "hidden" });
+  assert.equal(await storedTime(), "2025-12-01 09:30:00");
+
+  await page.getByRole("button", { name: "Correct the exchange" }).click();
+  await submit("Correct the exchange", "2025-12-02T14:00");
+  await dialog.waitFor({ state: "hidden" });
+  assert.equal(await storedTime(), "2025-12-02 14:00:00");
+});
+
 test("a station is taken out with a kept hold, and put back", async () => {
   await cluster.run("twin", "set", "quay/pump", "speed=0");
   const page = await openPage(browser, cluster, "/device/quay/well", { problems });

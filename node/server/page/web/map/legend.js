@@ -1,12 +1,12 @@
 // What the symbols mean. A click on an entry hides its kind.
-import { OUT_OF_SERVICE, SILENT_HOURS, present } from "../city.js";
+import { OUT_OF_SERVICE, SILENT_HOURS, present, twinCounts } from "../city.js";
 import { kindName } from "../parts.js";
 import { refine } from "../place.js";
 import { iconOf } from "../systems.js";
 import { scheme } from "../theme.js";
 import { html, useEffect, useRef } from "../vendor/preact.js";
-import { t } from "../words.js";
-import { lookOf } from "./looks.js";
+import { t, titleOf } from "../words.js";
+import { isPoint, lookOf, resultsOf, shownResultOf } from "./looks.js";
 import { hiddenKinds, kindsOf } from "./scene.js";
 import { hasFont, spriteOf } from "./symbols.js";
 
@@ -33,13 +33,26 @@ function entriesOf(kind, isOverview) {
   return isOverview ? entries.slice(-1) : entries;
 }
 
+/** Chooses the formula whose results the devices show. @param {{kinds: string[]}} props */
+function ResultChoice({ kinds }) {
+  const withResults = kinds.filter((kind) => isPoint(kind) && twinCounts.value.has(kind) && resultsOf(kind).length > 0);
+  if (withResults.length === 0) return null;
+  const chosen = withResults.map(shownResultOf).find(Boolean)?.name ?? "";
+  return html`<select aria-label=${t("map-result")} value=${chosen} onChange=${(/** @type {any} */ event) => refine({ result: event.target.value })}>
+    <option value="">${t("map-no-result")}</option>
+    ${withResults.flatMap((kind) => resultsOf(kind).map((one) => html`<option value=${one.name}>${kindName(kind)}: ${titleOf(one)}</option>`))}
+  </select>`;
+}
+
 /** @param {{system?: import("../systems.js").System}} props */
 export function Legend({ system }) {
   const hidden = hiddenKinds();
   const toggle = (/** @type {string} */ kind) => refine({ hide: (hidden.includes(kind) ? hidden.filter((one) => one !== kind) : [...hidden, kind]).join() });
   const kinds = [...new Set([...kindsOf(system), ...(system ? [] : hidden)])];
-  if (kinds.length === 0) return null;
+  const candidates = system?.kinds ?? [...twinCounts.value.keys()].sort();
+  if (kinds.length === 0 && !candidates.some((kind) => resultsOf(kind).length > 0)) return null;
   return html`<div class="map-legend" role="group" aria-label=${t("map-legend-title")}>
+    <${ResultChoice} kinds=${candidates} />
     ${kinds.map((kind) => html`<button key=${kind} type="button" aria-pressed=${!hidden.includes(kind)} onClick=${() => toggle(kind)}>
       ${entriesOf(kind, !system).map(([symbol, title]) => html`<span><${Swatch} symbol=${symbol} />${title}</span>`)}
     </button>`)}

@@ -1,8 +1,9 @@
 // How the twins of each kind look on the map. A kind that is not listed here has its icon, in a ring that shows its level.
-import { attributeOf, isDeviceKind, isService, kindName } from "../parts.js";
+import { attributeOf, isDeviceKind, isService, kindName, kinds } from "../parts.js";
+import { place } from "../place.js";
 import { iconOf } from "../systems.js";
 import { isLine } from "../streets.js";
-import { number, t, unit } from "../words.js";
+import { number, quantity, t, unit } from "../words.js";
 import { valueOf } from "./details.js";
 
 /**
@@ -47,8 +48,9 @@ function reading(attribute) {
     symbol(seen) {
       const value = valueOf(seen.twin, attribute);
       if (typeof value !== "number") return ICON.symbol(seen);
-      const code = attributeOf(seen.kind, attribute)?.unit;
-      const text = `${number(value, Math.abs(value) < 10 ? 1 : 0)} ${code === "C62" ? "" : unit(code)}`;
+      const { unit: code, formula } = attributeOf(seen.kind, attribute) ?? {};
+      const amount = formula ? quantity(value, "", true).value : number(value, Math.abs(value) < 10 ? 1 : 0);
+      const text = `${amount} ${code === "C62" ? "" : unit(code)}`;
       return ["pill", text.trim(), "panel", iconOf(seen.kind)];
     },
   };
@@ -138,8 +140,21 @@ const LOOKS = {
 /** Kinds that have a place, but are drawn in other ways or not at all. */
 const UNSEEN = ["alarm", "district", "electricity_price", "forecast", "tour", "timetable"];
 
+/** The numbers that formulas give to the devices of a kind. @param {string} kind */
+export function resultsOf(kind) {
+  return (kinds.value.get(kind)?.attributes ?? []).filter(({ name, formula, type }) => formula === name && type === "VALUE_TYPE_NUMBER");
+}
+
+/** The result that the address shows on the devices of a kind, if it has that formula. @param {string} kind */
+export function shownResultOf(kind) {
+  const name = place.value.query.get("result");
+  return name ? resultsOf(kind).find((one) => one.name === name) : undefined;
+}
+
 /** @param {string} kind @returns {Look} */
 export function lookOf(kind) {
+  const result = shownResultOf(kind);
+  if (result) return { ...reading(result.name), isInOverview: true };
   const isUnknown = iconOf(kind) === iconOf("");
   return Object.hasOwn(LOOKS, kind) ? LOOKS[kind] : isUnknown && isDeviceKind(kind) ? GAUGE : ICON;
 }

@@ -10,7 +10,7 @@ import { fromLonLat } from "../vendor/ol.js";
 import { useMemo } from "../vendor/preact.js";
 import { short } from "../words.js";
 import { isInContact, pointOf, useDetails } from "./details.js";
-import { FAINT_MIN, ICONS_MAX, isPoint, lookOf } from "./looks.js";
+import { FAINT_MIN, ICONS_MAX, isPoint, lookOf, shownResultOf } from "./looks.js";
 import { routeOf, shapesOf } from "./shapes.js";
 
 /** @typedef {import("./painter.js").Mark} Mark @typedef {import("../systems.js").System} System */
@@ -91,6 +91,6 @@ export function useScene(system, { chosen: tour, foreign }, box) {
     shapes: tour ? [...lines, ...routeOf(tour)] : lines,
     labels,
     marks: [...(tour ? tourMarks(tour) : []), ...alarmed],
-    crowded: system ? crowded.filter((kind) => kind !== "timetable") : [],
+    crowded: crowded.filter((kind) => (system ? kind !== "timetable" : shownResultOf(kind))),
   };
 }

@@ -1,6 +1,7 @@
 // The use of each building or device beside the year before. A node computes the table, and this file has the choices.
 // They are all in the address, under the names that `/compare.json` has for them.
 import { readFile } from "../api.js";
+import { isUse } from "../chart.js";
 import { twinCounts } from "../city.js";
 import { parseLabel } from "../filter.js";
 import { isFieldbus } from "../fieldbus.js";
@@ -32,7 +33,7 @@ const SIZE_UNITS = ["MTK", "MTQ", "LTR", "MTR", "KMT", "C62", "KWT"];
 const PHONE = "(max-width: 700px)";
 
 /** Whether an attribute counts an amount, and not events such as messages or errors. @param {Attribute} attribute */
-const isUse = ({ summary, unit }) => summary === "counter" && Boolean(unit) && unit !== "C62";
+const isMeteredUse = (attribute) => isUse(attribute) && Boolean(attribute.unit) && attribute.unit !== "C62";
 
 /** @param {string} use as in the address */
 const meterKindOf = (use) => (USES.get(use) ?? use).split(".")[0];
@@ -46,7 +47,7 @@ export function hasMeters() {
 function useChoices(chosen) {
   const present = [...kinds.value.values()].filter(({ name }) => isDeviceKind(name) && (twinCounts.value.has(name) || name === meterKindOf(chosen)));
   const others = present.flatMap(({ name, attributes = [] }) => attributes.map((one) => ({ id: `${name}.${one.name}`, title: `${kindName(name)}: ${titleOf(one)}`, one })));
-  const isOffered = (/** @type {(typeof others)[number]} */ { id, one }) => id === chosen || (isUse(one) && ![...USES.values()].includes(id));
+  const isOffered = (/** @type {(typeof others)[number]} */ { id, one }) => id === chosen || (isMeteredUse(one) && ![...USES.values()].includes(id));
   return [...titled("buildings-use", ["heat", "electricity", "water"]), ...others.filter(isOffered)];
 }
 

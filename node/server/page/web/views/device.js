@@ -26,6 +26,7 @@ import { Now, hasNow } from "./device/now.js";
 import { isPart, isPublisher, partRows } from "./device/part.js";
 import { PlanChart, planOf } from "./device/plan.js";
 import { RepairButton } from "./device/repair.js";
+import { useResults } from "./device/results.js";
 import { SensorCard } from "./device/sensor.js";
 import { Problems, Status } from "./device/status.js";
 import { headingOf, isComparable, useTwin, valuesOf } from "./device/twin.js";
@@ -128,7 +129,8 @@ function Technical({ shown: { twin, kind } }) {
 }
 
 /** @param {{shown: Shown}} props */
-function Cards({ shown }) {
+function Cards(props) {
+  const { shown, error } = useResults(props.shown);
   const { twin, kind } = shown;
   const all = (kind.attributes ?? []).filter((one) => !isFieldbus(one));
   const modbus = usesModbus(twin) ? (kind.attributes ?? []).filter(isModbus) : [];
@@ -144,16 +146,19 @@ function Cards({ shown }) {
   const readings = tabled.filter((one) => !lists.includes(one) && !facts.includes(one));
   const recorded = [...all, ...modbus, ...plant].filter((one) => !isFact(shown, one) && one.name !== "advice");
   const hasReported = recorded.some((one) => valuesOf(twin, one).reported);
-  // Imported readings are in history, but not in the twin.
-  const mayHaveImports = isDeviceKind(kind.name) && recorded.some(isComparable);
+  // Imported readings, and the results that follow from them, are in history, but not in the twin.
+  const mayHaveImports = isDeviceKind(kind.name) && recorded.some((one) => isComparable(one) || one.formula);
   const table = (/** @type {string} */ title, /** @type {typeof all} */ attributes) =>
     attributes.length > 0 && html`<${Card} key=${title} title=${title}><${Values} shown=${shown} attributes=${attributes} label=${title} /><//>`;
   const isBuilding = kind.name === "building";
   // A building that is registered only for its meters may still have imported readings, or get equipment.
-  const isFolded = isBuilding && !twin.reporting && !hasReported;
+  const isFolded = isBuilding && !twin.reporting && !recorded.some((one) => !one.formula && valuesOf(twin, one).reported);
+  // The results of formulas do not depend on the building's own equipment, so they stay outside of the fold.
+  const results = isFolded ? readings.filter((one) => one.formula) : [];
+  const isHistoryFolded = isFolded && results.length === 0;
   const now = hasNow(shown) && html`<${Card} key="now" title=${t("device-now")}><${Now} shown=${shown} /><//>`;
-  const history = (hasReported || mayHaveImports) && html`<${History} key="history" shown=${shown} attributes=${recorded} />`;
-  const values = table(isService(kind.name) ? t("device-figures-and-settings") : t("device-readings"), readings);
+  const history = (hasReported || mayHaveImports) && html`<${History} key="history" shown=${shown} attributes=${[...new Set([...results, ...recorded])]} />`;
+  const values = table(isService(kind.name) ? t("device-figures-and-settings") : t("device-readings"), readings.filter((one) => !results.includes(one)));
   const commands = may("steer", twin.device) && !twin.outOfService && html`<${Commands} key="commands" device=${twin.device} kind=${kind} />`;
   return html`<div class="twin-columns">
     <div>
@@ -170,18 +175,21 @@ function Cards({ shown }) {
       ${isSchedule(twin.device) && html`<p key="schedule"><a class="button" href=${`/schedules/${scheduleOf(twin.device.name)}`}>${t("schedules-show")}</a></p>`}
       ${kind.name === WORK_ORDER && html`<${WorkCard} key="work" twin=${twin} again=${shown.again} />`}
       ${isRecord(kind.name) && table(t("details"), isPart(twin) ? partRows(twin, facts) : facts)}
-      ${isFolded
-        ? html`<details key="equipment" class="own-equipment"><summary>${t("buildings-own-equipment")}</summary><div>${now}${history}${values}${commands}</div></details>`
-        : history}
+      ${!isHistoryFolded && history}
+      ${isFolded && html`<details key="equipment" class="own-equipment">
+        <summary>${t("buildings-own-equipment")}</summary><div>${now}${isHistoryFolded && history}${values}${commands}</div>
+      </details>`}
       ${table(t("device-lists"), lists)}
     </div>
     <div>
+      <${ReadStatus} key="inputs" error=${error} />
+      ${table(t("view-formulas"), results)}
       ${!isFolded && values}
       ${!isFolded && commands}
       ${!isRecord(kind.name) && table(t("device-properties"), facts)}
       ${table(t("device-modbus"), modbus.filter((one) => hasRow(shown, one)))}
       ${table(t("device-plant"), plant.filter((one) => hasRow(shown, one)))}
-      ${isDeviceKind(kind.name) && html`<${BindingCard} key="binding" shown=${shown} />`}
+      ${isDeviceKind(kind.name) && kind.name !== "total" && html`<${BindingCard} key="binding" shown=${shown} />`}
       ${isDeviceKind(kind.name) && html`<${SensorCard} key="sensor" shown=${shown} />`}
       ${!isRecord(kind.name) && !isService(kind.name) && html`<${Interval} key="interval" shown=${shown} />`}
       ${isDeviceKind(kind.name) && html`<${Exemptions} key="exemptions" shown=${shown} />`}

@@ -16,6 +16,7 @@ import { useSettled } from "../twins.js";
 import { html, useState } from "../vendor/preact.js";
 import { ageMs, districtTitle, full, relative, short, shownBriefly, t, titleOf, twinTitle } from "../words.js";
 import { MoveButton } from "./device/move.js";
+import { isMissingCount } from "./formulas/formula.js";
 
 const ROWS = 100;
 /** The most devices that are listed for a search, a condition or a label. */
@@ -69,7 +70,7 @@ function byState(devices) {
  * @returns {{attribute: Attribute, value?: Value, observeTime?: string, quality?: string} | undefined}
  */
 export function mainValue(kind, twin) {
-  const attributes = (kind?.attributes ?? []).filter((one) => !["VALUE_TYPE_POINT", "VALUE_TYPE_GEOMETRY"].includes(one.type) && !isFieldbus(one));
+  const attributes = (kind?.attributes ?? []).filter((one) => !["VALUE_TYPE_POINT", "VALUE_TYPE_GEOMETRY"].includes(one.type) && !isFieldbus(one) && !isMissingCount(one));
   const candidates = attributes.map((attribute) => {
     const isIt = (/** @type {{attribute: string}} */ one) => one.attribute === attribute.name;
     const reported = twin?.reported?.find((one) => isIt(one) && !one.sentences);

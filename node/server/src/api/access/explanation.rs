@@ -104,7 +104,7 @@ fn remedy(who: &str, permission: Permission, target: Option<Target<'_>>) -> Stri
     });
     format!(
         "It needs the role {}, for example: {}",
-        Role::names_with(permission),
+        target.map_or_else(|| Role::names_with(permission), |target| Role::names_for_kind(permission, target.kind)),
         narrowest.unwrap_or_default().trim_end()
     )
 }

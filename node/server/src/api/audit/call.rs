@@ -27,7 +27,7 @@ use tokio::time::timeout;
 use tonic::{Code, Status};
 use tonic_types::StatusExt as _;
 
-use super::summary::Summary;
+use super::summary::{Summary, decode_for_summary};
 use crate::access::Access;
 use crate::api::authentication::address;
 use crate::api::status::Denial;
@@ -235,7 +235,7 @@ impl AuditedCall {
     fn message(&self) -> Option<DynamicMessage> {
         let request = self.request.lock();
         let ([_flag, length @ ..], rest) = request.split_first_chunk::<PREFIX_BYTES>()?;
-        DynamicMessage::decode(self.method?.input(), rest.get(..u32::from_be_bytes(*length) as usize)?).ok()
+        decode_for_summary(self.method?.input(), rest.get(..u32::from_be_bytes(*length) as usize)?)
     }
 }
 

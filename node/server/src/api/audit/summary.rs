@@ -12,7 +12,8 @@ use kvarter_api::v1::{self, value};
 use kvarter_conventions::addresses::addresses_in;
 use kvarter_conventions::time::{DAY_S, HOUR_S};
 use kvarter_conventions::{CommandName, DeviceName, DistrictName};
-use prost_reflect::{DynamicMessage, FieldDescriptor, ReflectMessage as _, Value};
+use prost::Message as _;
+use prost_reflect::{DynamicMessage, FieldDescriptor, MessageDescriptor, ReflectMessage as _, Value};
 
 /// Maximum number of characters in a summary. A longer one is truncated.
 const SUMMARY_CHARS_MAX: usize = 500;
@@ -328,6 +329,19 @@ impl<'a> Summary<'a> {
             self.is_full = self.words.iter().map(|word| word.chars().count()).sum::<usize>() > SUMMARY_CHARS_MAX;
         }
     }
+}
+
+/// Decodes a request. Reflection takes a third of the time that a node needs to store a reading, and the summary of an
+/// import names only its devices. So an import keeps one of each device's consecutive readings.
+pub(super) fn decode_for_summary(descriptor: MessageDescriptor, bytes: &[u8]) -> Option<DynamicMessage> {
+    if descriptor.name() != "ExtendImportRequest" {
+        return DynamicMessage::decode(descriptor, bytes).ok();
+    }
+    let mut request = v1::ExtendImportRequest::decode(bytes).ok()?;
+    for readings in [&mut request.readings, &mut request.shared_readings] {
+        readings.dedup_by(|next, kept| next.device == kept.device);
+    }
+    DynamicMessage::decode(descriptor, request.encode_to_vec().as_slice()).ok()
 }
 
 /// Whether `text` is safe to show. Ids and roles are checked first, because a user may have typed a token instead of

@@ -74,7 +74,7 @@ fn sensor_id(twin: &message::Twin) -> &str {
     kvarter_conventions::sensor_id(exchanged, &twin.labels, first_name)
 }
 
-fn may_read(caller: &Caller, twin: &message::Twin) -> bool {
+pub(super) fn may_read(caller: &Caller, twin: &message::Twin) -> bool {
     let message::Twin { name, kind, labels, binding, .. } = twin;
     let is_bound = binding.as_ref().is_some_and(|binding| binding.gives_rights_to(caller.rights()));
     is_bound || caller.rights().allows(Permission::Read, Target { name, kind, labels })

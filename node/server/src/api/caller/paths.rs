@@ -25,6 +25,7 @@ use crate::api::response_stream::ResponseStream;
 use crate::api::roll_call::RollCall;
 use crate::api::twins::batch::NAMES_MAX;
 use crate::api::{ask, cluster_status, status};
+use crate::formulas::FormulaSource;
 
 /// Number of messages that are buffered for a feed subscriber. Each message has at most a few thousand facts (events
 /// from a shard's log).
@@ -68,6 +69,11 @@ impl Caller {
             }
         }
         Ok(records)
+    }
+
+    /// Danger: formulas read their inputs without the caller's rights. Check those with `kvarter_actors::may_read_inputs`.
+    pub(crate) fn formula_source(&self) -> FormulaSource {
+        FormulaSource { city: self.node.city.clone(), history: self.node.history.clone() }
     }
 
     /// Returns this caller with all rights. Danger: use it only to read what the caller's own rights were checked for.

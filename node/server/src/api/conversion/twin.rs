@@ -91,6 +91,7 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
         open_commands,
         register_time: timestamp_if_any(twin.registered_us),
         former_names: twin.former_names.iter().map(former_name).collect(),
+        earlier_references: earlier_references(&twin.label_history),
         activity: (twin.stepped_us != 0).then(|| v1::ServiceActivity {
             running: twin.running,
             failed: twin.has_failed,
@@ -118,7 +119,7 @@ pub(crate) fn to_public(twin: message::Twin, catalog: &Catalog, wording: &Wordin
     }
 }
 
-fn binding_to_public(binding: message::ConnectorBinding) -> v1::ConnectorBinding {
+pub(crate) fn binding_to_public(binding: message::ConnectorBinding) -> v1::ConnectorBinding {
     v1::ConnectorBinding {
         connector: if binding.connector.is_empty() { String::new() } else { DeviceName::in_full(&binding.connector) },
         client: binding.client,
@@ -131,7 +132,14 @@ fn binding_to_public(binding: message::ConnectorBinding) -> v1::ConnectorBinding
         protocol: binding.protocol,
         missing_inputs: binding.missing_inputs,
         plant: binding.plant.map(|plant| plant_to_public(*plant)),
+        address_time: timestamp_if_any(binding.address_us),
+        earlier_addresses: binding.earlier_addresses.into_iter().map(earlier_address).collect(),
     }
+}
+
+fn earlier_address(earlier: message::EarlierAddress) -> v1::EarlierAddress {
+    let message::EarlierAddress { address, since_us, until_us } = earlier;
+    v1::EarlierAddress { address, start_time: timestamp_if_any(since_us), end_time: Some(timestamp(until_us)) }
 }
 
 fn plant_to_public(plant: message::PlantRecord) -> Box<v1::PlantRecord> {
@@ -142,6 +150,16 @@ fn plant_to_public(plant: message::PlantRecord) -> Box<v1::PlantRecord> {
 pub(crate) fn plant_from_public(plant: v1::PlantRecord) -> Box<message::PlantRecord> {
     let v1::PlantRecord { identity, other_identity, overridden, left_behind, notes, confirmations } = plant;
     Box::new(message::PlantRecord { identity, other_identity, overridden, left_behind, notes, confirmations })
+}
+
+pub(crate) fn earlier_references(history: &[message::EarlierLabels]) -> Vec<v1::EarlierReference> {
+    let references = history.iter().flat_map(|earlier| earlier.references.iter().map(|it| (it, earlier.time_us)));
+    let to_public = |((attribute, target), end_us): ((&String, &String), i64)| v1::EarlierReference {
+        attribute: attribute.clone(),
+        target: if target.is_empty() { String::new() } else { DeviceName::in_full(target) },
+        end_time: Some(timestamp(end_us)),
+    };
+    references.map(to_public).collect()
 }
 
 pub(crate) fn former_name(former: &message::FormerName) -> v1::FormerName {
@@ -171,6 +189,7 @@ pub(crate) fn sensor_to_public(sensor: message::Sensor) -> v1::Sensor {
         earlier_offsets,
         id: sensor.id,
         former_ids: sensor.former_ids,
+        earlier_ids: sensor.earlier_ids.into_iter().map(earlier_address).collect(),
         exchange_time: Some(timestamp(sensor.exchanged_us)),
         offsets: sensor.counters.into_iter().filter_map(|(name, counter)| Some((name, counter.offset()?))).collect(),
     }

@@ -4,7 +4,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Permission, Rights, Target};
 use kvarter_actors::message::FormerName;
-use kvarter_actors::{check_labels, district_at, label_digest, label_digests, may_read_device};
+use kvarter_actors::{
+    Catalog, check_labels, district_at, label_digest, label_digests, may_read_device, may_read_result,
+};
 use kvarter_api::v1::FeedFilter;
 use kvarter_conventions::{NOT_PERSONAL_LABEL, district_of_short};
 use tonic::Status;
@@ -76,6 +78,13 @@ impl Filter {
 
     pub(crate) fn shows_personal(&self, device: Target<'_>) -> bool {
         self.rights.allows(Permission::ReadPersonal, device)
+    }
+
+    /// The numbers of the attributes of the twin `name` that formulas compute from inputs which the subscriber may not read.
+    pub(crate) fn hidden_results(&self, catalog: &Catalog, kind: &str, name: &str) -> Box<[u32]> {
+        let attributes = catalog.kind(kind).into_iter().flat_map(|kind| &kind.attributes);
+        let hidden = attributes.filter(|attribute| !may_read_result(&self.rights, catalog, attribute, name));
+        hidden.map(|attribute| attribute.number.to_message()).collect()
     }
 
     pub(crate) fn may_read<'a>(&self, device: Target<'a>, former_names: &'a [FormerName]) -> bool {

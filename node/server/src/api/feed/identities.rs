@@ -8,7 +8,7 @@ use std::sync::Arc;
 use fnv::FnvHashMap;
 use kvarter_access::{Target, copied_label};
 use kvarter_actors::message::{self, FormerName, HistoryChangeCause};
-use kvarter_actors::{Catalog, Kind};
+use kvarter_actors::{AttributeNumber, Catalog, Kind};
 use kvarter_api::v1;
 use kvarter_conventions::{DeviceId, DeviceName, NOT_PERSONAL_LABEL};
 
@@ -39,6 +39,8 @@ pub(crate) struct Identity {
     /// attribute counts as personal.
     hides_personal: bool,
     hides_reasons: bool,
+    /// The results of formulas whose inputs the subscriber may not read.
+    hidden_results: Box<[u32]>,
     /// The device's former names. The list is empty unless a merge has moved the device, since only then do rights
     /// depend on them.
     former_names: Box<[FormerName]>,
@@ -66,6 +68,7 @@ impl Identity {
             may_read: filter.may_read(target, &[]),
             hides_personal: may_have_personal && !filter.shows_personal(target),
             hides_reasons: !filter.passes_reasons,
+            hidden_results: filter.hidden_results(catalog, kind, name),
             former_names: Box::default(),
             past_selection: None,
         }
@@ -116,7 +119,8 @@ impl Identity {
     /// use without the right to read what counts after it.
     pub(crate) fn withdrawn_from(&self, changed: &message::HistoryChanged) -> Option<&PastSelection> {
         let is_undo = changed.cause() == HistoryChangeCause::Undone;
-        let is_withdrawal = changed.cause() == HistoryChangeCause::Erased || is_undo && self.may_read;
+        let is_deletion = [HistoryChangeCause::Erased, HistoryChangeCause::Removed].contains(&changed.cause());
+        let is_withdrawal = is_deletion || is_undo && self.may_read;
         self.past_selection
             .as_deref()
             .filter(|past| is_withdrawal && !self.passes() && changed.first_us <= past.until_us)
@@ -133,7 +137,9 @@ impl Identity {
         let Some(kind) = &self.kind else { return !self.hides_personal };
         let is_hidden_personal = self.hides_personal && kind.is_personal(attribute);
         let is_hidden_reason = self.hides_reasons && kind.is_reason_or_plan(attribute);
-        !is_hidden_personal && !is_hidden_reason
+        // A removed formula has no attribute any more, but the log still has its results.
+        let is_known = AttributeNumber::from_message(attribute).is_some_and(|number| kind.attribute(number).is_some());
+        is_known && !is_hidden_personal && !is_hidden_reason && !self.hidden_results.contains(&attribute)
     }
 }
 

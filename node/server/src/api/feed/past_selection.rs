@@ -52,7 +52,7 @@ mod tests {
     fn past(district: &str, contractor: &str, rights: &Rights) -> Option<(String, i64)> {
         let had = |contractor, time_us| {
             let digests = label_digests(&labels(contractor));
-            message::EarlierLabels { index: 0, time_us, digests }
+            message::EarlierLabels { index: 0, time_us, digests, ..Default::default() }
         };
         let twin = message::Twin {
             name: "quay/meter".into(),
@@ -94,7 +94,7 @@ mod tests {
         let filter = Filter::from_public(None, &rights).unwrap();
         for (key, until_us) in [("not_personal", Some(20)), ("street", None)] {
             let digests = label_digests(&[(key.to_owned(), "schools".to_owned())].into());
-            let label_history = vec![message::EarlierLabels { index: 0, time_us: 20, digests }];
+            let label_history = vec![message::EarlierLabels { index: 0, time_us: 20, digests, ..Default::default() }];
             let meter = message::Twin {
                 name: "quay/meter".into(),
                 kind: "heat_meter".into(),

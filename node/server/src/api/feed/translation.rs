@@ -237,10 +237,11 @@ impl<'a> Translation<'a> {
         let mut facts = Vec::new();
         for (identity, attribute) in identities.flat_map(|it| changed.attributes.iter().map(move |name| (it, name))) {
             let past = identity.withdrawn_from(changed);
-            if (identity.passes() || past.is_some())
-                && let Some(known) = identity.kind.as_ref().and_then(|kind| kind.attribute_named(attribute))
-                && identity.shows(known.number.to_message())
-            {
+            let known = identity.kind.as_ref().and_then(|kind| kind.attribute_named(attribute));
+            // The kind no longer says who has got the results of a removed formula.
+            let is_shown = known.is_some_and(|known| identity.shows(known.number.to_message()))
+                || changed.cause() == message::HistoryChangeCause::Removed;
+            if (identity.passes() || past.is_some()) && is_shown {
                 let shown = v1::HistoryChanged {
                     attribute: attribute.clone(),
                     begin_time: Some(conversion::timestamp(changed.first_us)),

@@ -309,7 +309,7 @@ fn rejection_to_public(index: u32, rejection: i32) -> ReadingRejection {
         message::ReadingRejection::UnknownAttribute => ReadingRejectionReason::UnknownAttribute,
         message::ReadingRejection::WrongType => ReadingRejectionReason::WrongType,
         message::ReadingRejection::NotANumber => ReadingRejectionReason::NotANumber,
-        // Use a reason that released Python gateways know, because they crash on an unknown one.
+        // The Python gateway of 0.3.0 ends at an unknown `reason`, and loses its waiting readings.
         message::ReadingRejection::AbsurdTime
         | message::ReadingRejection::BeforeExchange
         | message::ReadingRejection::Erased => ReadingRejectionReason::AbsurdTime,

@@ -104,8 +104,11 @@ impl<'a> Groups<'a> {
 impl Tally {
     fn add(&mut self, point: HistoryPoint, summary: Summary) {
         self.marks.extend(point.marks);
-        let value =
-            if matches!(summary, Summary::Counter | Summary::Balance) { point.increase } else { Some(point.mean) };
+        let value = if matches!(summary, Summary::Counter | Summary::Balance | Summary::Amount) {
+            point.increase
+        } else {
+            Some(point.mean)
+        };
         let Some(value) = value else { return };
         self.sum += if summary == Summary::Decibel { 10_f64.powf(value / 10.0) } else { value };
         self.minimum = if self.device_count == 0 { value } else { self.minimum.min(value) };

@@ -102,7 +102,7 @@ impl Selected {
                 continue;
             }
             selected.registered_max_us = selected.registered_max_us.max(registered_us);
-            let shard = caller.shard_of(district_of_short(life.last_name())).await?;
+            let shard = caller.shard_of_devices_in(district_of_short(life.last_name())).await?;
             if selected.add_kind(&life.kind, request, &catalog) {
                 let group = group_of(&life, request);
                 selected.devices.push(SelectedDevice { shard, id: life.id, kind: life.kind, past, interval_s, group });
@@ -259,7 +259,7 @@ fn group_of(life: &DeviceLife, request: &ReadHistoryRequest) -> String {
 fn narrowed(kind: &kvarter_actors::Kind, request: &ReadHistoryRequest) -> kvarter_actors::Kind {
     let mut kind = kind.clone();
     if request.attributes.is_empty() {
-        kind.attributes.retain(|attribute| !attribute.derived && !attribute.property);
+        kind.attributes.retain(|attribute| attribute.is_computed() || !attribute.derived && !attribute.property);
     } else {
         let index = |attribute: &Attribute| request.attributes.iter().position(|name| *name == attribute.name);
         kind.attributes.retain(|attribute| index(attribute).is_some());

@@ -15,9 +15,12 @@ use super::restoration::BATCH_DEVICES;
 use crate::api::caller::Caller;
 use crate::api::status;
 
-/// The announcement for each district in which earlier bearers are now, or were retired.
 #[derive(Default)]
-pub(super) struct EarlierBearers(BTreeMap<String, RestoreValues>);
+pub(super) struct EarlierBearers {
+    /// The announcement for each district in which earlier bearers are now, or were retired.
+    announcements: BTreeMap<String, RestoreValues>,
+    ids: BTreeSet<u64>,
+}
 
 impl EarlierBearers {
     /// Marks the `readings` of earlier bearers. The shard checks all others.
@@ -47,7 +50,7 @@ impl EarlierBearers {
     /// Announces the readings in the feed. Call it after the import has been committed. It is safe to repeat.
     pub(super) async fn announce(self, caller: &Caller) -> Result<(), Status> {
         if caller.catalog().knows(STATED_USE_VERSION) {
-            for (district, mut announcement) in self.0 {
+            for (district, mut announcement) in self.announcements {
                 let shard = caller.shard_of_any(&district).await?;
                 for devices in std::mem::take(&mut announcement.absent).chunks(BATCH_DEVICES) {
                     caller
@@ -63,13 +66,14 @@ impl EarlierBearers {
         let first_us = reading.stated_use.map_or(reading.observed_us, |stated| stated.start_us);
         let cause = reading.stated_use.map_or(HistoryChangeCause::Revised, |_| HistoryChangeCause::UseStated);
         let first = || RestoreValues { first_us, cause: Some(cause.into()), is_imported: true, ..Default::default() };
-        let announcement = self.0.entry(district_of_short(life.last_name()).to_owned()).or_insert_with(first);
+        let announcement =
+            self.announcements.entry(district_of_short(life.last_name()).to_owned()).or_insert_with(first);
         announcement.first_us = announcement.first_us.min(first_us);
         announcement.last_us = announcement.last_us.max(reading.observed_us);
         if !announcement.attributes.contains(&reading.attribute) {
             announcement.attributes.push(reading.attribute.clone());
         }
-        if announcement.absent.iter().rev().all(|twin| twin.id != life.id) {
+        if self.ids.insert(life.id) {
             announcement.absent.push(life.to_absent_twin());
         }
     }

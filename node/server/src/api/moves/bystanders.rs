@@ -1,10 +1,11 @@
 //! Lists the things that a device move affects, but does not itself update: gateways, pumping stations,
-//! playbooks for incidents, trials of services, services, data sets, owners of alarms, prices and roles.
+//! playbooks for incidents, trials of services, services, data sets, formulas, owners of alarms, prices and roles.
 //! This module does no I/O.
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::{Binding, Permission, Rights};
+use kvarter_actors::formula::{DeviceSelection, Term};
 use kvarter_actors::{CITY, Class, Definition, DesiredValue, Kind, Mode, STATION_DISTANCE_MAX_M, message};
 use kvarter_api::v1::{Effect, EffectType};
 use kvarter_control::kinds::data_set;
@@ -33,6 +34,7 @@ pub(super) fn add(situation: &Situation<'_>, effects: &mut Effects) {
 
     let crossing: Vec<_> = movers.into_iter().filter(|mover| mover.to.is_some()).collect();
     add_data_sets(survey, &crossing, effects);
+    add_formulas(survey, &crossing, effects);
     add_owners(survey, &crossing, effects);
     add_prices(situation, &crossing, effects);
     add_roles(survey, &crossing, effects);
@@ -126,6 +128,23 @@ fn add_playbooks(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
             };
             if playbook.steps.iter().filter_map(|step| step.set.as_ref()).any(selects) {
                 effects.add(EffectType::Playbook, &playbook.name, "", mover.from);
+            }
+        }
+    }
+}
+
+/// A formula follows the devices that it names, but not those that it selects by their district.
+fn add_formulas(survey: &Survey, movers: &[Mover<'_>], effects: &mut Effects) {
+    for formula in survey.catalog.formulas().valid() {
+        let own = formula.document.device.is_none().then(|| formula.document.selection());
+        for mover in movers {
+            let selects = |selection: &DeviceSelection| {
+                !selection.district.is_empty() && selection.contains(&mover.twin.kind, mover.from, &mover.twin.labels)
+            };
+            if own.as_ref().is_some_and(selects)
+                || formula.program.has(|term| matches!(term, Term::Total(total) if selects(&total.members)))
+            {
+                effects.add(EffectType::FormulaLoses, formula.name(), "", mover.from);
             }
         }
     }

@@ -12,7 +12,7 @@ use kvarter_api::v1::EffectType;
 use kvarter_control::kinds::schedule::Status;
 use kvarter_control::{Identity, Kind as _, Time, kinds, resolve};
 use kvarter_conventions::{district_of_short, last_part};
-use kvarter_schedule::condition::Condition;
+use kvarter_schedule::condition::ConditionText;
 use kvarter_schedule::{DEVICES_MAX, Document, NAME_BYTES_MAX, Schedule, record_name};
 
 use super::plan::{Mover, Plan, Situation, relative};
@@ -337,10 +337,12 @@ impl Entry {
     /// Renames the sensors in the schedule's conditions. `rename` receives names of the form `{district}/{device}`.
     fn rename_sensors(&mut self, rename: &mut dyn FnMut(&str) -> Option<String>) {
         for condition in &mut self.document.when {
-            if let Ok((sensor, rule)) = Condition::split(condition)
-                && let Some(renamed) = rename(&resolve(&sensor, &self.name))
-            {
-                *condition = format!("{renamed}.{rule}");
+            if let Ok(mut text) = ConditionText::parse(condition) {
+                let before = text.sensors().to_vec();
+                text.rename(|sensor| rename(&resolve(sensor, &self.name)));
+                if text.sensors() != before {
+                    *condition = text.to_string();
+                }
             }
         }
     }

@@ -1,10 +1,13 @@
 //! Checks a schedule's `when` conditions, such as `speed > 50`, against the sensors that they name.
 
-use kvarter_actors::{Attribute, sensor_of};
+use std::sync::Arc;
+
+use kvarter_actors::version::FORMULAS_VERSION;
+use kvarter_actors::{Attribute, may_read_result, message, sensor_of};
 use kvarter_api::v1::{Comparison, ScheduleCondition, ScheduleFinding, ScheduleFindingCode as Code};
 use kvarter_control::resolve;
 use kvarter_records::conversion::schedule::{condition_to_public, stop_limit};
-use kvarter_schedule::condition::{Condition, Latch};
+use kvarter_schedule::condition::{Condition, ConditionText, Latch, Sensor};
 use kvarter_schedule::{CONDITIONS_MAX, Document};
 use tonic::Status;
 
@@ -29,49 +32,77 @@ pub(super) async fn check(
     errors: &mut Vec<ScheduleFinding>,
 ) -> Result<Conditions, Status> {
     let mut conditions = Conditions::default();
-    let catalog = caller.catalog();
     for (index, text) in document.when.iter().enumerate().take(CONDITIONS_MAX) {
-        let Ok((sensor, rule)) = Condition::split(text) else { continue };
-        let field = format!("when[{index}]");
-        let name = resolve(&sensor, district);
-        let found = devices::read(caller, std::slice::from_ref(&name)).await?;
-        let Some((twin, kind)) = found.get(&name).and_then(|twin| Some((twin, catalog.kind(&twin.kind)?))) else {
-            let message = format!("there is no sensor `{name}`: see `kvarter twin list`");
-            errors.push(finding(Code::UnknownSensor, &field, &name, &message));
-            continue;
-        };
-        let attribute_name = rule.split(' ').next().unwrap_or_default();
-        let about_attribute = |finding| ScheduleFinding { attribute: attribute_name.to_owned(), ..finding };
-        let Some(attribute) = kind.attribute_named(attribute_name) else {
-            let message = format!("`{name}` has no attribute `{attribute_name}`: see `kvarter kind get {}`", kind.name);
-            errors.push(about_attribute(finding(Code::UnknownAttribute, &field, &kind.name, &message)));
-            continue;
-        };
-        let condition = match Condition::bind(&rule, kind) {
-            Ok(condition) => condition,
-            Err(message) => {
-                errors.push(finding(Code::Malformed, &field, text, &message));
-                continue;
-            }
-        };
-        let meaning = condition_to_public(&name, &condition, kind);
-        if let Some(error) = out_of_reach(&meaning, attribute, &field) {
-            errors.push(about_attribute(error));
-            continue;
-        }
-        let readings = sensor_of(twin, kind);
-        let now = super::now(caller);
-        if let Err(fault) = condition.step(Latch::default(), &readings, now) {
-            let message = format!("{fault}; until it can be trusted, the devices are handed back");
-            conditions.warnings.push(about_attribute(finding(Code::SensorUntrusted, &field, &name, &message)));
-        }
-        let reading = readings.trusted(attribute.number, now).ok().map(|it| value::to_public(it.to_message()));
-        conditions.meanings.push(ScheduleCondition { reading, ..meaning });
+        let Ok(text) = ConditionText::parse(text) else { continue };
+        let names: Vec<_> = text.sensors().iter().map(|sensor| resolve(sensor, district)).collect();
+        let found = devices::read(caller, &names).await?;
+        let sensors: Vec<_> = names.iter().map(|name| (name.as_str(), found.get(name))).collect();
+        errors.extend(conditions.add(caller, &text, &sensors, &format!("when[{index}]")).err().map(|error| *error));
     }
     if conditions.meanings.len() < document.when.len() {
         conditions.meanings.clear();
     }
     Ok(conditions)
+}
+
+impl Conditions {
+    /// `found` has the name of each sensor of `text`, and its twin if there is one.
+    fn add(
+        &mut self,
+        caller: &Caller,
+        text: &ConditionText,
+        found: &[(&str, Option<&message::Twin>)],
+        field: &str,
+    ) -> Result<(), Box<ScheduleFinding>> {
+        let catalog = caller.catalog();
+        let (mut kinds, mut sensors) = (Vec::new(), Vec::new());
+        for (name, twin) in found {
+            let unknown = || {
+                finding(
+                    Code::UnknownSensor,
+                    field,
+                    name,
+                    &format!("there is no sensor `{name}`: see `kvarter twin list`"),
+                )
+            };
+            let (twin, kind) = twin.and_then(|twin| Some((twin, catalog.kind(&twin.kind)?))).ok_or_else(unknown)?;
+            kinds.push(Arc::clone(kind));
+            sensors.push(sensor_of(twin, kind));
+        }
+        let about = |attribute: &str, finding| ScheduleFinding { attribute: attribute.to_owned(), ..finding };
+        for (position, (sensor, word)) in text.attribute_words().enumerate() {
+            let Sensor { name, kind, .. } = sensors[sensor];
+            let message = match kind.attribute_named(word) {
+                Some(attribute) if may_read_result(caller.rights(), &catalog, attribute, name) => continue,
+                Some(_) => format!("you may not read all inputs of the formula `{word}`"),
+                None if position > 0 => continue,
+                None => format!("`{name}` has no attribute `{word}`: see `kvarter kind get {}`", kind.name),
+            };
+            return Err(about(word, finding(Code::UnknownAttribute, field, &kind.name, &message)).into());
+        }
+        let malformed = |message: String| finding(Code::Malformed, field, &text.to_string(), &message);
+        let condition = Condition::bind(text, &kinds).map_err(malformed)?;
+        let Sensor { name, kind, .. } = sensors[0];
+        let mut meaning = condition_to_public(name, &condition, kind);
+        let now = super::now(caller);
+        if let Some(attribute) = kind.attribute_named(&meaning.attribute) {
+            if let Some(error) = out_of_reach(&meaning, attribute, field) {
+                return Err(about(&attribute.name, error).into());
+            }
+            meaning.reading =
+                sensors[0].trusted(attribute.number, now).ok().map(|it| value::to_public(it.to_message()));
+        } else if catalog.knows(FORMULAS_VERSION) {
+            meaning.text = text.to_string();
+        } else {
+            return Err(malformed(catalog.refusal("conditions that compute", FORMULAS_VERSION)).into());
+        }
+        if let Err(fault) = condition.step(Latch::default(), &sensors, now) {
+            let message = format!("{fault}; until it can be trusted, the devices are handed back");
+            self.warnings.push(about(&meaning.attribute, finding(Code::SensorUntrusted, field, name, &message)));
+        }
+        self.meanings.push(meaning);
+        Ok(())
+    }
 }
 
 /// Returns an error if the schedule's condition could never become true, or never become false again, for any reading
@@ -121,7 +152,9 @@ mod tests {
             ("speed > 100", Some(Code::NeverStarts)),
             ("speed < 0", Some(Code::NeverStarts)),
         ] {
-            let condition = condition_to_public("quay/pump-1", &Condition::bind(rule, pump).unwrap(), pump);
+            let text = ConditionText::parse(&format!("pump-1.{rule}")).unwrap();
+            let condition =
+                condition_to_public("quay/pump-1", &Condition::bind(&text, &[Arc::clone(pump)]).unwrap(), pump);
             let error = out_of_reach(&condition, pump.attribute_named("speed").unwrap(), "when[0]");
             assert_eq!(error.map(|error| error.code()), code, "{rule}");
         }

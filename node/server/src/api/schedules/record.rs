@@ -82,7 +82,10 @@ pub(crate) fn value(twin: &message::Twin, number: u32) -> Option<ValueRef<'_>> {
     ValueRef::from_message(desired.or(reported)?.as_ref()?)
 }
 
-fn read<T: Type>(twin: &message::Twin, attribute: Attribute<kinds::Schedule, T>) -> Option<T::Value<'_>> {
+pub(crate) fn read<K: kvarter_control::Kind, T: Type>(
+    twin: &message::Twin,
+    attribute: Attribute<K, T>,
+) -> Option<T::Value<'_>> {
     T::read(value(twin, attribute.key.number)?)
 }
 

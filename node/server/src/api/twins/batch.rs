@@ -124,7 +124,9 @@ pub(crate) async fn read(
             groups.entry(*shard).or_default().push(device.short());
         }
     }
-    let reads = groups.into_iter().map(|(shard, names)| caller.ask(shard, message::ReadTwins { names, consistency }));
+    let reads = groups
+        .into_iter()
+        .map(|(shard, names)| caller.ask(shard, message::ReadTwins { names, consistency, with_past: false }));
     let reads = try_join_all(reads).await?;
     let age_ms = reads.iter().map(|read| read.age_ms).max().unwrap_or_default();
     let twins = reads.into_iter().flat_map(|read| read.twins).map(|twin| (twin.name.clone(), twin));

@@ -87,6 +87,9 @@ fn single_query(caller: &Caller, request: GetTwinHistoryRequest) -> Result<Histo
 
 fn query(caller: &Caller, request: GetTwinHistoryRequest) -> Result<HistoryQuery, Status> {
     let GetTwinHistoryRequest { attribute, begin_time, end_time, points_max, raw, border_times, .. } = request;
+    if kvarter_actors::formula::is_kept_series(&attribute) {
+        return Err(status::invalid("attribute", "not the name of an attribute"));
+    }
     if points_max > POINTS_MAX {
         return Err(status::invalid("points_max", format!("above {POINTS_MAX}")));
     }

@@ -93,6 +93,7 @@ fn to_public(mut life: DeviceLife) -> Twin {
         device: Some(Device { name, kind: life.kind, labels: life.labels.into_iter().collect(), ..Device::default() }),
         device_id: DeviceId::to_public(life.id),
         former_names: life.names.iter().map(twin::former_name).collect(),
+        earlier_references: twin::earlier_references(&life.label_history),
         retire_time,
         sensor: life.sensor.map(|sensor| Box::new(twin::sensor_to_public(*sensor))),
         ..Twin::default()

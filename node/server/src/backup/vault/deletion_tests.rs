@@ -110,5 +110,6 @@ async fn the_folders_of_an_object_store_are_those_directly_below_its_place() {
     for name in ["note", "one/shard-1/a", "two/b"] {
         vault.put(name, Vec::new()).await.unwrap();
     }
-    assert_eq!(vault.folders().await.unwrap(), ["one", "two"]);
+    assert_eq!(vault.folders("").await.unwrap(), ["one", "two"]);
+    assert_eq!(vault.folders("one").await.unwrap(), ["shard-1"]);
 }

@@ -23,20 +23,25 @@ pub(super) fn objects(root: &Path, path: &Path) -> anyhow::Result<Vec<Object>> {
     Ok(found)
 }
 
-/// Lists the names of the entries in `root`, without opening them.
-pub(super) fn entries(root: &Path) -> io::Result<Vec<String>> {
-    std::fs::read_dir(root)?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect()
+/// Lists the names of the entries in `path`, without opening them. Only a directory has any.
+pub(super) fn entries(path: &Path) -> io::Result<Vec<String>> {
+    match std::fs::read_dir(path) {
+        Err(error) if matches!(error.kind(), ErrorKind::NotFound | ErrorKind::NotADirectory) => Ok(Vec::new()),
+        entries => entries?.map(|entry| Ok(entry?.file_name().to_string_lossy().into_owned())).collect(),
+    }
 }
 
-/// Deletes what interrupted writes have left below `path`. A write that is going on there then fails.
-pub(super) fn remove_unfinished(root: &Path, path: &Path) -> anyhow::Result<()> {
-    for object in walk(root, path, false)?.into_iter().filter(|object| is_unfinished(&object.name)) {
+/// Deletes what interrupted writes have left below `path`, and lists the other files. A write that is going on there
+/// then fails.
+pub(super) fn tidy(root: &Path, path: &Path) -> anyhow::Result<Vec<Object>> {
+    let mut found = walk(root, path, false)?;
+    for object in found.extract_if(.., |object| is_unfinished(&object.name)) {
         match std::fs::remove_file(root.join(&object.name)) {
             Err(error) if error.kind() == ErrorKind::NotFound => {}
             removed => removed.context(object.name)?,
         }
     }
-    Ok(())
+    Ok(found)
 }
 
 fn walk(root: &Path, path: &Path, tolerates_foreign: bool) -> anyhow::Result<Vec<Object>> {

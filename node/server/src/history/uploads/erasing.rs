@@ -5,6 +5,7 @@
 //! does that. Another node steps in if the note in its store stays behind, as when each node copies to its own disk.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -16,6 +17,7 @@ use kvarter_cluster::ShardId;
 use kvarter_conventions::ErasedSpans;
 use kvarter_conventions::time::DAY_US;
 use kvarter_history::{may_have_erased, without_erased};
+use rustix::io::Errno;
 use tokio::task::spawn_blocking;
 use tokio::time::{Instant, sleep};
 
@@ -138,19 +140,19 @@ impl History {
         let mut scopes = BTreeMap::new();
         let mut failed = Vec::new();
         let mut files = BTreeMap::new();
-        for name in store.folders().await? {
-            if is_cluster_id(&name) {
-                store.remove_unfinished(&name).await?;
-                files.extend(store.lengths(&name).await?);
-            } else {
-                // This may be a renamed copy, or something unreadable such as `lost+found`.
-                files.extend(store.lengths(&name).await.unwrap_or_default());
+        for name in store.folders("").await? {
+            match files_in(store, &name).await {
+                Ok(found) => files.extend(found),
+                Err(error) => {
+                    tracing::warn!(name, error = format!("{error:#}"), "a copy of history cannot be listed");
+                    failed.push(name);
+                }
             }
         }
         for (name, bytes) in files {
             let [cluster, shard, file] = name.split('/').collect::<Vec<_>>()[..] else { continue };
             let clean_count = clean_files.get(&name).copied().unwrap_or(0);
-            if !shard.starts_with("shard-") || !file.ends_with(".parquet") || clean_count == pending.len() {
+            if !file.ends_with(".parquet") || clean_count == pending.len() {
                 continue;
             }
             let scope = scopes.entry(clean_count).or_insert_with(|| Scope::of(city, &pending[clean_count..]));
@@ -188,6 +190,23 @@ impl Scope {
         let folders = shards_of(city, erasures).into_iter().map(folder).collect();
         Self { folders, spans_by_id: spans.only_by_id().into(), spans: spans.into() }
     }
+}
+
+/// Lists the lengths of the files in the shards below `folder`, which is a cluster's, a renamed copy, or unrelated.
+async fn files_in(store: &Vault, folder: &str) -> anyhow::Result<BTreeMap<String, u64>> {
+    let is_closed = |error: &io::Error| {
+        error.kind() == io::ErrorKind::PermissionDenied || Errno::from_io_error(error) == Some(Errno::LOOP)
+    };
+    let shards = match store.folders(folder).await {
+        // An unrelated folder such as `lost+found` must not stop every erasure.
+        Err(error) if !is_cluster_id(folder) && error.downcast_ref().is_some_and(is_closed) => Vec::new(),
+        listed => listed?,
+    };
+    let mut files = BTreeMap::new();
+    for shard in shards.iter().filter(|name| name.starts_with("shard-")) {
+        files.extend(store.tidy(&format!("{folder}/{shard}")).await?);
+    }
+    Ok(files)
 }
 
 /// Tells whether the footer of a file with this number of `bytes` rules out erased rows.

@@ -350,10 +350,11 @@ impl Columns {
         let dev_eui = wanted.dev_eui(&headings, id);
         let other_ids = wanted.dev_eui_as_id(&headings).filter(|column| id != Some(*column));
         let columns = Self { headings, fields, dev_eui, other_ids, unnamed_titles };
+        let mut counts: BTreeMap<String, usize> = BTreeMap::new();
+        header.iter().for_each(|text| *counts.entry(text.to_lowercase()).or_default() += 1);
         for (column, heading) in columns.headings.iter().enumerate().filter(|(_, heading)| !heading.text.is_empty()) {
-            let is_same = |other: &&Heading| other.text.to_lowercase() == heading.text.to_lowercase();
             let is_used = wanted.labels.is_empty() || wanted.is_label(heading) || columns.field_in(column).is_some();
-            let is_twice = columns.headings.iter().filter(is_same).count() > 1 && heading.role.is_none();
+            let is_twice = counts[&heading.text.to_lowercase()] > 1 && heading.role.is_none();
             ensure!(!is_twice || !is_used || wanted.is_skipped(heading), remark::column_twice(&heading.text));
         }
         Ok(columns)

@@ -10,7 +10,7 @@ use anyhow::bail;
 use csv::StringRecord;
 use kvarter_api::DeviceName;
 use kvarter_api::v1::{Device, KindClass, Twin};
-pub(crate) use kvarter_conventions::DEV_EUI_LABEL;
+pub(super) use kvarter_conventions::DEV_EUI_LABEL;
 use kvarter_conventions::{eui, last_part, sensor_id};
 
 use super::columns::Field;

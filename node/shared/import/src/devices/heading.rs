@@ -123,8 +123,15 @@ fn split_unit(text: &str) -> Option<(&str, &str)> {
 
 /// A name without what differs from list to list: letter case, spaces, punctuation, and `ø` against `oe`.
 pub(crate) fn plain(name: &str) -> String {
-    let letters = name.chars().filter(|character| character.is_alphanumeric());
-    letters.map(|letter| ascii_letters(letter).unwrap_or_else(|| letter.to_lowercase().collect())).collect()
+    let mut plain = String::with_capacity(name.len());
+    for letter in name.chars().filter(|character| character.is_alphanumeric()) {
+        if letter.is_ascii() {
+            plain.push(letter.to_ascii_lowercase());
+        } else {
+            plain += &ascii_letters(letter).unwrap_or_else(|| letter.to_lowercase().collect());
+        }
+    }
+    plain
 }
 
 #[cfg(test)]

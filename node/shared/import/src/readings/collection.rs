@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 use kvarter_api::DistrictName;
 use kvarter_kit::counted;
 
-use super::devices::{Devices, Registered};
+use super::devices::Registered;
 use super::series::Series;
 use super::values::Values;
 
@@ -32,20 +32,16 @@ pub(super) struct Collection<'a> {
     pub(super) has_end_of_day: bool,
     unknown_ids: BTreeSet<String>,
     pub(super) unknown_rows: usize,
+    ambiguities: BTreeSet<String>,
+    ambiguous_rows: usize,
     pub(super) invalid_examples: Vec<String>,
     pub(super) invalid_rows: usize,
 }
 
 impl<'a> Collection<'a> {
     /// The series of the device that a row with `found` and this time means. Without one, it counts a value as left out.
-    pub(super) fn series(
-        &mut self,
-        devices: &'a Devices,
-        found: &'a Registered,
-        time_us: i64,
-        values: &Values,
-    ) -> Option<&mut Series> {
-        let device = devices.at(found, time_us);
+    pub(super) fn series(&mut self, found: &'a Registered, time_us: i64, values: &Values) -> Option<&mut Series> {
+        let device = found.at(time_us).inspect_err(|reason| self.omit(reason, 1)).ok()?;
         if device.retired_us.is_some_and(|retired_us| retired_us < time_us) {
             self.omit(&format!("{} ({}) was retired by then", device.device_id, device.name.short()), 1);
             return None;
@@ -66,7 +62,8 @@ impl<'a> Collection<'a> {
         }
         self.latest = Some((key, index));
         let series = &mut self.series[index];
-        series.is_given_by_name &= found.is_found_by_name && has_present_name && device.retired_us.is_none();
+        series.has_refitted_meter |= device.device_id != found.device_id && !device.is_found_by_name;
+        series.is_given_by_name &= device.is_found_by_name && has_present_name && device.retired_us.is_none();
         Some(series)
     }
 
@@ -96,6 +93,14 @@ impl<'a> Collection<'a> {
         }
     }
 
+    /// `refusal` names the address and its candidates.
+    pub(super) fn add_ambiguous_row(&mut self, refusal: &str) {
+        self.ambiguous_rows += 1;
+        if self.ambiguities.len() < EXAMPLES_MAX {
+            self.ambiguities.insert(refusal.to_owned());
+        }
+    }
+
     pub(super) fn add_invalid_row(&mut self, line: u64, problem: &str) {
         self.invalid_rows += 1;
         if self.invalid_examples.len() < EXAMPLES_MAX {
@@ -118,6 +123,10 @@ impl<'a> Collection<'a> {
                 place.unwrap_or_default(),
                 ids.join(", ")
             ));
+        }
+        if self.ambiguous_rows > 0 {
+            let examples = Vec::from_iter(self.ambiguities.iter().cloned()).join("; ");
+            left_out.push(format!("{} whose device is ambiguous: {examples}", counted(self.ambiguous_rows, "row")));
         }
         if self.invalid_rows > 0 {
             let rows = counted(self.invalid_rows, "invalid row");

@@ -84,8 +84,6 @@ pub struct FileDeliveryReport {
     pub is_partly_refused: bool,
     /// The delivery was undone earlier, so nothing is stored.
     pub is_undone: bool,
-    /// It has stored the starting count of a new meter, so a list of [`Devices`] from before is outdated.
-    pub has_started_meter: bool,
     /// Sentences about what was left out or has stayed, and warnings. Notes on how the file was read come last.
     pub remarks: Vec<String>,
 }
@@ -128,7 +126,7 @@ impl DeliveredFile {
 
     /// Whether the file is about a kind of personal devices, and has rows of devices that the caller does not see.
     pub fn may_have_hidden_devices(&self, devices: &Devices) -> bool {
-        self.table.has_unknown_devices && self.table.series.iter().any(|series| devices.is_about_people(series))
+        self.table.has_unknown_devices && devices.has_personal_device()
     }
 
     /// The devices that have values in the file.
@@ -334,7 +332,6 @@ impl Comparer<'_> {
         let stored = known.counts();
         if self.rules.counts != Some(Counts::Totals) {
             series.new_meter = exchanges::find_new_meter(&series.readings, &mut periods, &stored);
-            self.report.has_started_meter |= series.new_meter.is_some();
         }
         exchanges::convert(&mut series.readings, &periods, &stored, self.rules.counts).is_ok()
     }

@@ -1,43 +1,43 @@
-//! Finds the device that a file means by an id, a name or a former name.
+//! Keeps the cluster's answers to which devices a file means.
+//!
+//! The reader calls no cluster. [`Devices`] notes the texts for which it has no answer yet, and the file is read again
+//! after those are looked up. The first attempt is only a [survey](super::survey), which usually finds them all.
 
 use std::collections::{BTreeSet, HashMap};
+use std::sync::{Mutex, MutexGuard, PoisonError};
 
-use anyhow::ensure;
-use kvarter_api::v1::{Kind, KindClass, ListTwinsRequest, Sensor, Twin, TwinFilter};
-use kvarter_api::{Client, DeviceName, DistrictName};
-use kvarter_conventions::{DeviceId, ID_LABEL, bearer_at, district_of, last_part, name_part};
+use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{AddressHistory, AddressPeriod, AddressSource, Kind, Sensor, SourceAddress, Twin};
+use kvarter_api::{ADDRESS_BYTES_MAX, Client, DeviceName, DistrictName};
+use kvarter_conventions::{DeviceId, district_of, last_part, name_part};
 use kvarter_records::conversion::microseconds;
 
-use super::ALL_DISTRICTS;
 use super::series::Series;
-use crate::devices::{DEV_EUI_LABEL, Heading};
+use crate::devices::Heading;
 
-const PAGE_SIZE: u32 = 1_000;
+/// Maximum number of different texts that name devices in the files of one import.
+const ADDRESSES_MAX: usize = 2_000_000;
 
 #[derive(Default)]
 pub struct Devices {
     pub(super) kinds: Vec<Kind>,
-    /// If set, only the names in this district are known.
-    district: Option<String>,
-    all: Vec<Registered>,
-    /// Indexes in `all`, by the id that `twin import` has kept as a label, and by the last part of the name.
-    by_id: HashMap<String, Vec<usize>>,
-    by_name: HashMap<String, Vec<usize>>,
-    /// By DevEUI, by the ids of exchanged sensors and by the address of the binding, each in the form of a name. They
-    /// count only if no id or name fits.
-    by_sensor_id: HashMap<String, Vec<usize>>,
-    /// A title counts only if it is unique, and no id or name fits.
-    by_title: HashMap<String, Vec<usize>>,
-    /// The names of retired devices, like `by_name`. They count only if no registered device fits.
-    by_retired_name: HashMap<String, Vec<usize>>,
-    by_device_id: HashMap<DeviceId, usize>,
-    bearers: HashMap<DeviceName, Vec<usize>>,
-    /// The twins that have had another name or sensor, by their names and ids.
+    source: AddressSource,
+    /// By district and id. An error says why the address means no device at any time.
+    answers: HashMap<(String, String), Result<Option<Registered>, String>>,
+    /// The twins that have had another name or sensor, or are retired, by their names and ids.
     changed: HashMap<(DeviceName, String), Twin>,
+    missed: Mutex<Missed>,
 }
 
-/// A device under one of the names that it has had.
-#[derive(Clone)]
+/// What the cluster has yet to be asked.
+#[derive(Default)]
+struct Missed {
+    /// Each is a district and an id.
+    addresses: BTreeSet<(String, String)>,
+    kinds: BTreeSet<String>,
+}
+
+/// The device that an address means. For an address that has meant several, it is the last.
 pub(super) struct Registered {
     /// The device's present name, or its last one if it is retired.
     pub(super) name: DeviceName,
@@ -46,105 +46,139 @@ pub(super) struct Registered {
     pub(super) kind: usize,
     pub(super) retired_us: Option<i64>,
     pub(super) known_as: DeviceName,
-    /// When the device left the name `known_as`, or `i64::MAX` if it still has it.
-    until_us: i64,
-    /// Whether a file that leads here has given the name, which other devices may have had before.
+    /// Whether the file has given the name, which other devices may have had before.
     pub(super) is_found_by_name: bool,
+    /// If the address has meant different things: the end of each period, and its device or why it has none.
+    periods: Vec<(i64, Result<Self, String>)>,
+}
+
+impl Registered {
+    /// Returns the device that the address meant at this time.
+    pub(super) fn at(&self, time_us: i64) -> Result<&Self, &str> {
+        let period = self.periods.iter().find(|(until_us, _)| time_us < *until_us);
+        period.map_or(Ok(self), |(_, device)| device.as_ref().map_err(String::as_str))
+    }
 }
 
 impl Devices {
-    /// Lists the devices of the city, or those that are or were in `district`.
-    pub async fn list(client: &Client, district: Option<DistrictName>) -> anyhow::Result<Self> {
-        let mut devices = Self::new(client.kinds().await?, district.as_ref().map(DistrictName::district));
-        devices.add_listed(client, false).await?;
-        ensure!(!devices.all.is_empty(), "no device is registered: register them first, with `kvarter twin import`");
-        devices.add_listed(client, true).await?;
-        Ok(devices)
-    }
-
-    pub(super) fn new(kinds: Vec<Kind>, district: Option<&str>) -> Self {
-        Self { kinds, district: district.map(str::to_owned), ..Self::default() }
-    }
-
-    async fn add_listed(&mut self, client: &Client, retired: bool) -> anyhow::Result<()> {
-        let everywhere = ListTwinsRequest {
-            parent: ALL_DISTRICTS.to_owned(),
-            class: KindClass::Device.into(),
-            page_size: PAGE_SIZE,
-            retired,
-            ..ListTwinsRequest::default()
+    /// Only the devices count that are or were in `district`, or that are bound to `connector`.
+    pub async fn new(
+        client: &Client,
+        district: Option<&DistrictName>,
+        connector: Option<&DeviceName>,
+    ) -> anyhow::Result<Self> {
+        let source = AddressSource {
+            connector: connector.map(DeviceName::to_string).unwrap_or_default(),
+            district: district.map(DistrictName::district).unwrap_or_default().to_owned(),
+            is_file: true,
+            ..AddressSource::default()
         };
-        let Some(district) = self.district.clone() else { return self.add_pages(client, everywhere, |_| true).await };
-        let parent = DistrictName::from_typed(&district)?.to_string();
-        self.add_pages(client, ListTwinsRequest { parent, ..everywhere.clone() }, |_| true).await?;
-        let filter = Some(TwinFilter { former_district: district.clone(), ..TwinFilter::default() });
-        let has_left = |twin: &Twin| twin.names().last().is_some_and(|name| name.district() != district);
-        self.add_pages(client, ListTwinsRequest { filter, ..everywhere }, has_left).await
+        Ok(Self { kinds: client.kinds().await?, source, ..Self::default() })
     }
 
-    async fn add_pages(
+    /// Calls `read` until it has had an answer for each device that it has looked for.
+    pub async fn read_with<T>(
         &mut self,
         client: &Client,
-        mut request: ListTwinsRequest,
-        is_wanted: impl Fn(&Twin) -> bool,
-    ) -> anyhow::Result<()> {
+        read: impl Fn(&Self) -> anyhow::Result<T>,
+    ) -> anyhow::Result<T> {
         loop {
-            let page = client.twin_page(request.clone()).await?;
-            page.twins.iter().filter(|twin| is_wanted(twin)).try_for_each(|twin| self.add(twin))?;
-            if page.next_page_token.is_empty() {
-                return Ok(());
+            let result = read(self);
+            if !self.has_missed() {
+                return result;
             }
-            request.page_token = page.next_page_token;
+            drop(result);
+            self.look_up_missed(client).await?;
         }
     }
 
-    pub(super) fn add(&mut self, twin: &Twin) -> anyhow::Result<()> {
-        let Some(device) = &twin.device else { return Ok(()) };
-        // Its kind was added after the kinds were listed.
-        let Some(kind) = self.kinds.iter().position(|kind| kind.name == device.kind) else { return Ok(()) };
-        let name: DeviceName = device.name.parse()?;
-        if twin.sensor.is_some() || !twin.former_names.is_empty() {
-            self.changed.insert((name.clone(), twin.device_id.clone()), twin.clone());
-        }
-        let retired_us = twin.retire_time.map(microseconds);
-        let former = twin.former_names.iter().map(|former| (&former.name, former.end_time.map_or(0, microseconds)));
-        for (known_as, until_us) in former.chain([(&device.name, retired_us.unwrap_or(i64::MAX))]) {
-            let known_as: DeviceName = known_as.parse()?;
-            if self.district.as_ref().is_some_and(|district| district != known_as.district()) {
-                continue;
-            }
-            let registered = Registered {
-                name: name.clone(),
-                device_id: twin.device_id.clone(),
-                kind,
-                retired_us,
-                known_as,
-                until_us,
-                is_found_by_name: false,
-            };
-            let index = self.all.len();
-            self.all.push(registered.clone());
-            self.by_device_id.extend(twin.device_id.parse::<DeviceId>().ok().map(|id| (id, index)));
-            self.bearers.entry(registered.known_as.clone()).or_default().push(index);
-            let by_name = if retired_us.is_some() { &mut self.by_retired_name } else { &mut self.by_name };
-            by_name.entry(last_part(registered.known_as.as_str()).to_owned()).or_default().push(self.all.len());
-            self.all.push(Registered { is_found_by_name: true, ..registered });
-            if retired_us.is_some() {
-                continue;
-            }
-            if let Some(id) = device.labels.get(ID_LABEL) {
-                self.by_id.entry(id.clone()).or_default().push(index);
-            }
-            let exchanged = twin.sensor.iter().flat_map(|sensor| sensor.former_ids.iter().chain([&sensor.id]));
-            let address = twin.binding.as_ref().map(|binding| &binding.address);
-            for id in exchanged.chain(address).chain(device.labels.get(DEV_EUI_LABEL)).filter(|id| !id.is_empty()) {
-                self.by_sensor_id.entry(name_part(id)).or_default().push(index);
-            }
-            if let Some(title) = &device.title {
-                self.by_title.entry(title.clone()).or_default().push(index);
-            }
+    /// Whether a file has to be read again after [`Self::look_up_missed`].
+    pub fn has_missed(&self) -> bool {
+        !self.missed().addresses.is_empty()
+    }
+
+    pub(super) fn has_answers(&self) -> bool {
+        !self.answers.is_empty()
+    }
+
+    /// Fails if the files name more devices than can be looked up.
+    pub fn check_count(&self) -> anyhow::Result<()> {
+        let count = self.answers.len() + self.missed().addresses.len();
+        ensure!(count <= ADDRESSES_MAX, "it names more than {ADDRESSES_MAX} different devices: split it");
+        Ok(())
+    }
+
+    pub async fn look_up_missed(&mut self, client: &Client) -> anyhow::Result<()> {
+        self.check_count()?;
+        let addresses = self.take_missed();
+        for addresses in addresses.chunks(kvarter_api::ADDRESSES_MAX) {
+            let histories = client.find_devices(&self.source, addresses).await?;
+            ensure!(histories.len() == addresses.len(), "the cluster has not answered for each device");
+            addresses.iter().zip(histories).try_for_each(|(address, history)| self.add(address, history))?;
         }
         Ok(())
+    }
+
+    fn take_missed(&mut self) -> Vec<SourceAddress> {
+        let addresses = std::mem::take(&mut self.missed().addresses);
+        let kinds = Vec::from_iter(self.missed().kinds.iter().cloned());
+        self.source.kinds = kinds;
+        addresses.into_iter().map(|(district, id)| SourceAddress { id, district, ..SourceAddress::default() }).collect()
+    }
+
+    fn add(&mut self, address: &SourceAddress, mut history: AddressHistory) -> anyhow::Result<()> {
+        // The kind of a retired device may have been deleted.
+        for period in &mut history.periods {
+            period.twin.take_if(|twin| self.kind_of(twin).is_none());
+        }
+        let last = history.periods.iter().rfind(|period| period.twin.is_some());
+        let answer = if let Some(last) = last {
+            let mut found = self.registered(last)?;
+            for period in history.periods.iter().filter(|_| history.periods.len() > 1) {
+                let device = period.twin.is_some().then(|| self.registered(period)).transpose()?;
+                let reason = match period.refusal.as_str() {
+                    "" => format!("at that time, `{}` was no device of this kind within the caller's role", address.id),
+                    refusal => refusal.to_owned(),
+                };
+                let device = device.filter(|device| device.kind == found.kind).ok_or(reason);
+                found.periods.push((period.end_time.map_or(i64::MAX, microseconds), device));
+            }
+            Ok(Some(found))
+        } else {
+            history.periods.into_iter().map(|period| period.refusal).rfind(|it| !it.is_empty()).map_or(Ok(None), Err)
+        };
+        self.answers.insert((address.district.clone(), address.id.clone()), answer);
+        Ok(())
+    }
+
+    fn registered(&mut self, period: &AddressPeriod) -> anyhow::Result<Registered> {
+        let twin = period.twin.as_ref().context("the period has no device")?;
+        let (name, kind) = twin.names().last().zip(self.kind_of(twin)).context("the cluster's answer is malformed")?;
+        if twin.sensor.is_some() || !twin.former_names.is_empty() || twin.retire_time.is_some() {
+            self.changed.insert((name.clone(), twin.device_id.clone()), twin.clone());
+        }
+        Ok(Registered {
+            name,
+            device_id: twin.device_id.clone(),
+            kind,
+            retired_us: twin.retire_time.map(microseconds),
+            known_as: period.name.parse()?,
+            is_found_by_name: period.is_by_name,
+            periods: Vec::new(),
+        })
+    }
+
+    fn kind_of(&self, twin: &Twin) -> Option<usize> {
+        self.kinds.iter().position(|kind| twin.device.as_ref().is_some_and(|device| device.kind == kind.name))
+    }
+
+    fn missed(&self) -> MutexGuard<'_, Missed> {
+        self.missed.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Notes that the file has an attribute of `kind`, so that the lookup prefers such devices.
+    pub(super) fn prefer(&self, kind: &Kind) {
+        self.missed().kinds.insert(kind.name.clone());
     }
 
     fn changed(&self, series: &Series) -> Option<&Twin> {
@@ -152,11 +186,12 @@ impl Devices {
     }
 
     pub(super) fn is_retired(&self, series: &Series) -> bool {
-        self.with_device_id(&series.device_id).is_some_and(|device| device.retired_us.is_some())
+        self.changed(series).is_some_and(|twin| twin.retire_time.is_some())
     }
 
-    pub(super) fn is_about_people(&self, series: &Series) -> bool {
-        self.with_device_id(&series.device_id).is_some_and(|device| self.kinds[device.kind].is_about_people())
+    /// Whether the files name a device of a kind that is about people.
+    pub(super) fn has_personal_device(&self) -> bool {
+        self.answers.values().flatten().flatten().any(|device| self.kinds[device.kind].is_about_people())
     }
 
     /// The sensor of the device of `series`, if it was exchanged.
@@ -177,28 +212,21 @@ impl Devices {
         last.end_time.map(microseconds)
     }
 
-    /// `id` may begin with its district. Otherwise `district` gives it, unless that is empty. Former names count only if
-    /// no present one fits. Fails if several devices fit.
+    /// `id` may begin with its district. Otherwise `district` gives it, unless that is empty. Fails if several devices
+    /// fit. An address that has not been looked up yet is noted, and counts as unknown.
     pub(super) fn find(&self, id: &str, district: &str) -> Result<Option<&Registered>, String> {
-        if let Some(found) = self.with_device_id(id) {
-            return Ok(Some(found));
+        if id.is_empty() || id.len().max(district.len()) > ADDRESS_BYTES_MAX {
+            return Ok(None);
         }
-        let mut found = match DeviceName::from_typed(id) {
-            Ok(name) => self.named(last_part(name.as_str()), name.district()),
-            Err(_) => id.split_once('/').map(|(district, id)| self.named(id, district)).unwrap_or_default(),
-        };
-        if found.is_empty() {
-            // An id such as `12/3` has a slash of its own.
-            found = self.named(id, district);
+        let address = (district.to_owned(), id.to_owned());
+        if let Some(answer) = self.answers.get(&address) {
+            return answer.as_ref().map(Option::as_ref).map_err(String::clone);
         }
-        match found[..] {
-            [first, second, ..] => Err(format!(
-                "`{id}` may be {} or {}: choose with --district, or write DISTRICT/DEVICE",
-                first.known_as.short(),
-                second.known_as.short()
-            )),
-            _ => Ok(found.pop()),
+        let mut missed = self.missed();
+        if missed.addresses.len() <= ADDRESSES_MAX {
+            missed.addresses.insert(address);
         }
+        Ok(None)
     }
 
     /// Whether all of `heading` names a device, as `Bridge (North)` may, so that no part of it is a unit. With `only`, it
@@ -213,7 +241,8 @@ impl Devices {
 
     /// Finds the device whose permanent id is `text`.
     pub(super) fn with_device_id(&self, text: &str) -> Option<&Registered> {
-        Some(&self.all[*self.by_device_id.get(&text.parse().ok()?)?])
+        let id = text.parse::<DeviceId>().ok()?.to_string();
+        self.find(&id, "").ok()?.filter(|device| device.device_id == id)
     }
 
     /// Whether `device` has or had the name `text`, which may lack its district.
@@ -226,46 +255,28 @@ impl Devices {
             Err(_) => names.any(|name| last_part(name) == name_part(text)),
         }
     }
-
-    /// Returns the device that a row with this time means: the one of the same kind that had the name of `found` then.
-    pub(super) fn at<'a>(&'a self, found: &'a Registered, time_us: i64) -> &'a Registered {
-        if !found.is_found_by_name {
-            return found;
-        }
-        let bearers = self.bearers[&found.known_as].iter().map(|index| &self.all[*index]);
-        let of_kind = bearers.filter(|bearer| bearer.kind == found.kind);
-        bearer_at(of_kind.map(|bearer| (bearer.until_us, bearer)), time_us).unwrap_or(found)
-    }
-
-    fn named(&self, id: &str, district: &str) -> Vec<&Registered> {
-        let district = name_part(district);
-        let in_district = |indexes: Option<&Vec<usize>>| {
-            let devices = indexes.into_iter().flatten().map(|index| &self.all[*index]);
-            devices.filter(|device| district.is_empty() || device.known_as.district() == district).collect::<Vec<_>>()
-        };
-        // An id that is a name itself has no label.
-        let exact = [in_district(self.by_name.get(id)), in_district(self.by_id.get(id))].concat();
-        let named = if exact.is_empty() { in_district(self.by_name.get(&name_part(id))) } else { exact };
-        let named = if named.is_empty() { in_district(self.by_sensor_id.get(&name_part(id))) } else { named };
-        let titled = latest(in_district(self.by_title.get(id)));
-        if !named.is_empty() {
-            latest(named)
-        } else if titled.len() == 1 {
-            titled
-        } else {
-            latest(in_district(self.by_retired_name.get(&name_part(id))))
-        }
-    }
 }
 
-/// Keeps each device once, and only the last bearer of each name. Former names are dropped if a present one is among them.
-fn latest(mut found: Vec<&Registered>) -> Vec<&Registered> {
-    found.sort_by_key(|device| std::cmp::Reverse(device.until_us));
-    if found.first().is_some_and(|device| device.until_us == i64::MAX) {
-        found.retain(|device| device.until_us == i64::MAX);
+#[cfg(test)]
+impl Devices {
+    /// Does what [`Self::read_with`] does, for a cluster that has these `kinds` and `twins`.
+    pub(super) fn read_in<T>(
+        kinds: &[Kind],
+        twins: &[kvarter_records::lookup::KnownDevice],
+        district: &str,
+        read: impl Fn(&Self) -> T,
+    ) -> T {
+        let source = AddressSource { district: district.to_owned(), is_file: true, ..AddressSource::default() };
+        let mut devices = Self { kinds: kinds.to_vec(), source, ..Self::default() };
+        loop {
+            let result = read(&devices);
+            if !devices.has_missed() {
+                return result;
+            }
+            for address in devices.take_missed() {
+                let history = kvarter_records::lookup::find(&devices.source, &address, &Vec::from_iter(twins));
+                devices.add(&address, history).unwrap();
+            }
+        }
     }
-    let mut devices = BTreeSet::new();
-    let mut names = BTreeSet::new();
-    found.retain(|device| devices.insert(device.name.as_str()) && names.insert(device.known_as.as_str()));
-    found
 }

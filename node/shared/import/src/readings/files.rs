@@ -5,8 +5,10 @@ use std::ffi::OsString;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
+use jiff::ZonedDateTime;
 
 use super::columns::{self, split_heading};
+use super::table::Table;
 use super::{Devices, ReadingsOptions, sections};
 use crate::devices::Heading;
 use crate::sheet::Sheet;
@@ -51,7 +53,9 @@ impl RecordedFiles {
             ensure!(!timetable::is_feed(path), "{} is a GTFS timetable: write --timetable before it", path.display());
             let attribute = attribute.clone().or_else(|| options.attribute.clone());
             let options = ReadingsOptions { attribute, ..options.clone() };
-            let stem = path.file_stem().unwrap_or_default().to_string_lossy().into_owned();
+            let is_packed = path.extension().is_some_and(|ending| ending == "gz" || ending == "zip");
+            let name = if is_packed { path.with_extension("") } else { path.clone() };
+            let stem = name.file_stem().unwrap_or_default().to_string_lossy().into_owned();
             files.push(RecordedFile { sheet: options.open(path)?, options, stem });
         }
         Ok(Self(files))
@@ -74,9 +78,20 @@ impl RecordedFile {
         Ok(self.options.device.is_some() || columns::has_device_column(&self.sheet, &self.options)?)
     }
 
-    /// Lets the file's name name its device, if it is that of a registered device and nothing else names one. Returns
-    /// whether it does.
-    pub(super) fn name_device(&mut self, devices: &Devices) -> anyhow::Result<bool> {
+    /// Reads the rows. The file's name names their device, if it is that of a registered device and nothing else does.
+    pub(super) fn read(&self, devices: &Devices, now: &ZonedDateTime) -> anyhow::Result<Table> {
+        let Self { sheet, options, stem } = self;
+        ensure!(options.start_reading.is_none(), "the counters of a replay start at 0: leave out --start-reading");
+        if !self.is_named_after_device(devices)? {
+            return Table::read(sheet, options, devices, now);
+        }
+        let options = ReadingsOptions { device: Some(stem.clone()), ..options.clone() };
+        let mut table = Table::read(sheet, &options, devices, now)?;
+        table.notes.push(format!("no column names a device, so the file's name does: `{stem}`"));
+        Ok(table)
+    }
+
+    fn is_named_after_device(&self, devices: &Devices) -> anyhow::Result<bool> {
         // An ambiguous name counts too, so that reading the file reports it.
         let is_device = |id: &str| !matches!(devices.find(id, ""), Ok(None));
         let names_device = |text: &String| match self.options.attribute {
@@ -91,7 +106,6 @@ impl RecordedFile {
                 return Ok(false);
             }
         }
-        self.options.device = Some(self.stem.clone());
         Ok(true)
     }
 }

@@ -12,7 +12,7 @@ use kvarter_api::v1::Value;
 use kvarter_kit::progress::Progress;
 
 use super::collection::Collection;
-use super::columns::{Columns, Field, split_heading};
+use super::columns::{Columns, Field};
 use super::dates;
 use super::devices::{Devices, Registered};
 use super::periods::{Day, Labels, Numbering};
@@ -23,8 +23,7 @@ use super::statements::Statements;
 use super::subject::Subject;
 use super::times::Moment;
 use super::values::{self, Cell, Values};
-use super::{ReadingsOptions, titles, units, vocabulary};
-use crate::devices::Heading;
+use super::{ReadingsOptions, survey, titles, units, vocabulary};
 use crate::sheet::{Numbers, Sheet};
 
 pub(super) struct Reader<'r, 'a> {
@@ -41,9 +40,9 @@ pub(super) struct Reader<'r, 'a> {
     /// From `--device`.
     only_device: Option<&'a Registered>,
     /// In a file with a column for each device: its device, by column.
-    column_devices: BTreeMap<usize, &'a Registered>,
+    column_devices: BTreeMap<usize, Result<&'a Registered, String>>,
     /// By district and id, as `device_key` joins those of the present row; `None` for an unknown one.
-    found: HashMap<String, Option<&'a Registered>>,
+    found: HashMap<String, Result<Option<&'a Registered>, String>>,
     device_key: String,
     /// By the kind of the row's device, if it has one.
     row_qualities: BTreeMap<Option<usize>, Rc<RowQualities>>,
@@ -96,18 +95,14 @@ impl<'r, 'a> Reader<'r, 'a> {
         let columns = Columns::of(sheet, options, devices)?;
         let mut statements = Statements::read(sheet, &columns, options, now)?;
         let schedule = Schedule::of(sheet, &columns, options, &mut statements, now)?;
-        let find = |id: &str| devices.find(id, "").map_err(|problem| anyhow!(problem));
         let only_device = match &options.device {
-            Some(id) => Some(find(id)?.ok_or_else(|| anyhow!("--device: `{id}` is not registered"))?),
+            Some(id) => {
+                let found = devices.find(id, "").map_err(anyhow::Error::msg)?;
+                Some(found.ok_or_else(|| anyhow!("--device: `{id}` is not registered"))?)
+            }
             None => None,
         };
-        let mut column_devices = BTreeMap::new();
-        for column in columns.values.iter().filter(|_| columns.has_one_for_each_device) {
-            let text = &sheet.header()[*column];
-            let heading = Heading::new(if options.attribute.is_some() { text } else { split_heading(text).0 });
-            let device = find(&heading.text)?.map_or_else(|| find(&heading.name), |device| Ok(Some(device)))?;
-            column_devices.extend(device.map(|device| (*column, device)));
-        }
+        let column_devices = survey::column_devices(sheet, &columns, options, devices);
         let mut numbers = sheet.numbers(&columns.values.iter().copied().collect(), options.decimal)?;
         if columns.day.is_some() {
             numbers.share_mark();
@@ -255,17 +250,19 @@ impl<'r, 'a> Reader<'r, 'a> {
             return Ok(());
         }
         let heading = self.sheet.header()[column].as_str();
-        let Some(device) = row_device.or_else(|| self.column_devices.get(&column).copied()) else {
-            if !text.is_empty() {
-                self.collection.omit(&format!("`{heading}` is not a registered device"), 1);
+        let device = match (row_device, self.column_devices.get(&column)) {
+            (Some(device), _) | (None, Some(&Ok(device))) => device,
+            (None, _) if text.is_empty() => return Ok(()),
+            (None, refused) => {
+                let ambiguity = refused.and_then(|refused| refused.as_ref().err().cloned());
+                self.collection
+                    .omit(&ambiguity.unwrap_or_else(|| format!("`{heading}` is not a registered device")), 1);
+                return Ok(());
             }
-            return Ok(());
         };
-        let name = match (self.columns.index(Field::Attribute), &self.options.attribute) {
-            (Some(_), _) => self.columns.cell(row, Field::Attribute),
-            (None, Some(attribute)) => attribute,
-            (None, None) if row_device.is_some() => heading,
-            (None, None) => split_heading(heading).1,
+        let name = match self.columns.index(Field::Attribute) {
+            Some(_) => self.columns.cell(row, Field::Attribute),
+            None => survey::attribute_in(heading, self.options, row_device.is_some()),
         };
         let Some(index) = self.find_values(device, name, !text.is_empty()) else { return Ok(()) };
         let values = &mut self.values[index];
@@ -340,7 +337,7 @@ impl<'r, 'a> Reader<'r, 'a> {
             }
         }
         self.collection.has_end_of_day |= moment.is_end_of_day;
-        let Some(series) = self.collection.series(self.devices, entry.device, moment.time_us, values) else {
+        let Some(series) = self.collection.series(entry.device, moment.time_us, values) else {
             return Ok(());
         };
         if values.is_use {
@@ -394,10 +391,11 @@ impl<'r, 'a> Reader<'r, 'a> {
         }
         self.device_key.clear();
         self.device_key.extend([district, "\0", id]);
-        let device = match self.found.get(&self.device_key) {
-            Some(device) => *device,
-            None => *self.found.entry(self.device_key.clone()).or_insert(self.devices.find(id, district)?),
+        let found = match self.found.get(&self.device_key) {
+            Some(found) => found.clone(),
+            None => self.found.entry(self.device_key.clone()).or_insert(self.devices.find(id, district)).clone(),
         };
+        let device = found.clone().unwrap_or_default();
         let identified = self.columns.device_id.and_then(|column| self.devices.with_device_id(row.get(column)?));
         if let Some(identified) = identified
             && device.is_none_or(|named| named.device_id != identified.device_id)
@@ -414,7 +412,10 @@ impl<'r, 'a> Reader<'r, 'a> {
                 Err(format!("it is of {}, not of --device", device.name.short()))
             }
             (None, None) => {
-                self.collection.add_unknown_row(id);
+                match found {
+                    Ok(_) => self.collection.add_unknown_row(id),
+                    Err(refusal) => self.collection.add_ambiguous_row(&refusal),
+                }
                 Ok(None)
             }
             _ => Ok(device.or(self.only_device)),
@@ -423,27 +424,19 @@ impl<'r, 'a> Reader<'r, 'a> {
 
     /// The index in `values` for a heading. Without one, it counts the value as left out, if there is a value.
     fn find_values(&mut self, device: &Registered, heading: &str, has_value: bool) -> Option<usize> {
-        let meanings = &mut self.meanings[device.kind];
-        if let Some(meaning) = meanings.get_mut(heading) {
+        if let Some(meaning) = self.meanings[device.kind].get_mut(heading) {
             return meaning.take(has_value);
         }
         let kind = &self.devices.kinds[device.kind];
-        let titles = &self.statements.title_units;
-        let values = match &self.columns.descriptions {
-            Some(descriptions) => Values::described(heading, descriptions.given.as_deref(), kind, self.options, titles),
-            None if Field::named(heading) == Some(Field::Value) => {
-                Values::described(heading, self.subject.attribute(), kind, self.options, titles)
-            }
-            None => Values::new(heading, kind, self.options, titles),
-        };
-        let meaning = match values.and_then(|values| self.subject.admit(values)) {
+        let values = self.subject.values(heading, kind, &self.columns, self.options, &self.statements.title_units);
+        let meaning = match values {
             Ok(values) => {
                 self.values.push(values);
                 Meaning::Values(self.values.len() - 1)
             }
             Err(reason) => Meaning::LeftOut { reason, count: 0 },
         };
-        meanings.entry(heading.to_owned()).or_insert(meaning).take(has_value)
+        self.meanings[device.kind].entry(heading.to_owned()).or_insert(meaning).take(has_value)
     }
 }
 

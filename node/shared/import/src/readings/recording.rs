@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use anyhow::ensure;
 use jiff::ZonedDateTime;
 use kvarter_api::DeviceName;
 use kvarter_conventions::time::DAY_US;
@@ -15,7 +14,6 @@ use super::interval_use;
 use super::overlap::{self, Part};
 use super::report::Report;
 use super::series::{self, Reading, Series};
-use super::table::Table;
 
 /// A meter may be read once a month.
 const GAP_DAYS_MIN: i64 = 31;
@@ -31,24 +29,16 @@ pub struct Recording {
 
 impl Recording {
     /// `now` is in the city's time zone.
-    pub fn read(files: RecordedFiles, devices: &Devices, now: &ZonedDateTime) -> anyhow::Result<Self> {
+    pub fn read(files: &RecordedFiles, devices: &Devices, now: &ZonedDateTime) -> anyhow::Result<Self> {
         let mut recording = Self { series: Vec::new(), description: String::new(), reports: Vec::new() };
         let mut parts: BTreeMap<(DeviceName, String), Vec<Part>> = BTreeMap::new();
         // Messages give times as the files do.
         let given_zone = files.0.first().and_then(|file| file.options.time_zone.clone());
         let zone = given_zone.unwrap_or_else(|| now.time_zone().clone());
-        for mut file in files.0 {
-            ensure!(
-                file.options.start_reading.is_none(),
-                "the counters of a replay start at 0: leave out --start-reading"
-            );
-            let is_named_by_file = file.name_device(devices)?;
-            let RecordedFile { sheet, options, stem } = file;
-            let mut table = Table::read(&sheet, &options, devices, now)?;
-            if is_named_by_file {
-                table.notes.push(format!("no column names a device, so the file's name does: `{stem}`"));
-            }
-            let report = Report::new(&sheet, table, true);
+        // All files are read before one can fail, so that their devices are looked up together.
+        let tables = Vec::from_iter(files.0.iter().map(|file| file.read(devices, now)));
+        for (RecordedFile { sheet, .. }, table) in files.0.iter().zip(tables) {
+            let report = Report::new(sheet, table?, true);
             let mut description = String::new();
             report.describe_file(&mut description)?;
             recording.describe(description.trim_end());

@@ -26,6 +26,8 @@ pub struct Series {
     /// Whether all rows give the device's present name. The cluster then checks who had that name, since the caller may
     /// not see all its bearers.
     pub(super) is_given_by_name: bool,
+    /// Whether some rows have the id of a meter that has since gone to another device.
+    pub(super) has_refitted_meter: bool,
     pub attribute: String,
     /// In the order of time, once they are sorted.
     pub readings: Vec<Reading>,
@@ -137,6 +139,7 @@ impl Series {
             device: device.name.clone(),
             device_id: device.device_id.clone(),
             is_given_by_name: true,
+            has_refitted_meter: false,
             attribute: values.attribute.name.clone(),
             readings: Vec::new(),
             is_counter: values.is_counter,
@@ -154,6 +157,7 @@ impl Series {
             device,
             device_id: String::new(),
             is_given_by_name: true,
+            has_refitted_meter: false,
             attribute,
             readings: values.into_iter().map(|(time_us, value)| Reading::new(time_us, value)).collect(),
             is_counter: false,
@@ -210,6 +214,18 @@ impl Series {
             is_removed
         });
         removed
+    }
+
+    /// Removes the sorted readings that share a time, if a meter that has left the device may have given one of them.
+    /// That happens if its exchange is dated too late. Returns their number.
+    pub(super) fn remove_rivals(&mut self) -> usize {
+        let count = self.readings.len();
+        if self.has_refitted_meter {
+            let pairs = self.readings.windows(2).filter(|pair| pair[0].time_us == pair[1].time_us);
+            let shared_us = Vec::from_iter(pairs.map(|pair| pair[0].time_us));
+            self.readings.retain(|reading| shared_us.binary_search(&reading.time_us).is_err());
+        }
+        count - self.readings.len()
     }
 
     /// Refuses sorted readings of which many have the same time, as when the column with the time of day was not found.

@@ -3,7 +3,11 @@
 //! The rows of such files look alike whether they have consumption, production or peaks. Options that contradict the
 //! titles would therefore store plausible but wrong use.
 
+use kvarter_api::v1::Kind;
+
 use super::ReadingsOptions;
+use super::columns::{Columns, Field};
+use super::units::TitleUnit;
 use super::values::Values;
 use super::vocabulary::{self, EXPORT, IMPORT};
 use crate::devices::plain;
@@ -37,11 +41,6 @@ impl Subject {
         subject
     }
 
-    /// The attribute of a column of values that neither its heading nor an option names.
-    pub(super) fn attribute(self) -> Option<&'static str> {
-        self.direction
-    }
-
     /// Fails if the options would sum counts.
     pub(super) fn check_options(self, options: &ReadingsOptions) -> Result<(), String> {
         if self.has_counts && options.per_interval {
@@ -54,8 +53,22 @@ impl Subject {
         Ok(())
     }
 
-    /// The error says why `values` are left out.
-    pub(super) fn admit(self, values: Values) -> Result<Values, String> {
+    /// What a heading means for a kind. The error says why its values are left out.
+    pub(super) fn values(
+        self,
+        heading: &str,
+        kind: &Kind,
+        columns: &Columns,
+        options: &ReadingsOptions,
+        titles: &[TitleUnit],
+    ) -> Result<Values, String> {
+        let values = match &columns.descriptions {
+            Some(descriptions) => Values::described(heading, descriptions.given.as_deref(), kind, options, titles),
+            None if Field::named(heading) == Some(Field::Value) => {
+                Values::described(heading, self.direction, kind, options, titles)
+            }
+            None => Values::new(heading, kind, options, titles),
+        }?;
         if self.has_peaks && values.is_counter {
             return Err("`Puissance maximale` is the highest power, from which no use follows".to_owned());
         }

@@ -19,7 +19,7 @@ use super::reader::Reader;
 use super::series::Series;
 use super::statements::Statements;
 use super::values::{Statistics, Values};
-use super::{Pairs, ReadingsOptions, exchanges, headings, sections};
+use super::{Pairs, ReadingsOptions, exchanges, headings, sections, survey};
 use crate::sheet::Sheet;
 
 /// With `--skip-invalid`, one counter in so many may keep falling. If more do, the file probably has the use in intervals.
@@ -56,6 +56,10 @@ impl Table {
     ) -> anyhow::Result<Self> {
         check_attributes(options, devices)?;
         let division = sections::divide(sheet, options)?;
+        if !devices.has_answers() {
+            division.parts.iter().try_for_each(|part| survey::note_devices(part, options, devices))?;
+            ensure!(!devices.has_missed(), "{sheet}: its devices have not been looked up");
+        }
         let mut words = QualityWords::new(&Pairs::joined(&options.qualities))?;
         let mut collection = Collection::default();
         let mut progress = Progress::new();
@@ -89,13 +93,16 @@ impl Table {
         table.left_out.extend(collection.left_out(options.district.as_ref()));
         let has_periods = parts.iter().all(|(_, statements)| statements.has_periods);
         table.add_parts(parts, options).map_err(|problem| anyhow!("{sheet}: {problem}"))?;
+        table.note_qualities();
+        table.note_former_names(&collection.former_names);
+        // A delivery leaves retired devices out.
+        if !options.is_delivery {
+            table.note_retired(&collection.retired);
+        }
+        table.sort(options.skip_invalid).map_err(|error| anyhow!("{sheet}: {error}; nothing was changed"))?;
         let reasons: String = table.left_out.iter().map(|reason| format!("\n  left out: {reason}")).collect();
         let warnings: String = table.warnings.iter().map(|warning| format!("\n  {warning}")).collect();
         ensure!(!table.series.is_empty(), "{sheet} has no readings to import{reasons}{warnings}");
-        table.note_qualities();
-        table.note_former_names(&collection.former_names);
-        table.note_retired(&collection.retired);
-        table.sort(options.skip_invalid).map_err(|error| anyhow!("{sheet}: {error}; nothing was changed"))?;
         table.check_counters(devices, options.skip_invalid).map_err(|error| anyhow!("{sheet}: {error}"))?;
         if options.per_interval {
             let summation = Summation {
@@ -156,6 +163,18 @@ impl Table {
         if duplicates > 0 {
             self.left_out.push(format!("{}: repeated in the file", counted(duplicates, "value")));
         }
+        for series in &mut self.series {
+            let count = series.remove_rivals();
+            if count > 0 {
+                self.left_out.push(format!(
+                    "{} of {}: two meters have them for the same time, so date their exchanges with `kvarter twin \
+                     exchange --correct --at`",
+                    counted(count, "value"),
+                    series.device.short()
+                ));
+            }
+        }
+        self.series.retain(|series| !series.readings.is_empty());
         self.retain_valid(skips_invalid, |series| series.check_times())
     }
 

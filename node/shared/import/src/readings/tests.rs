@@ -9,13 +9,34 @@ mod statements;
 mod variants;
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Device, FormerName, Twin};
+use kvarter_api::v1::{Device, FormerName, Kind, Sensor, Twin};
+use kvarter_records::lookup::KnownDevice;
 
 use super::*;
 use crate::value;
 
-fn devices() -> Devices {
-    let mut devices = Devices::new(kvarter_records::translation::test_harness::kinds(), None);
+/// What a cluster has.
+struct Town {
+    kinds: Vec<Kind>,
+    twins: Vec<KnownDevice>,
+}
+
+impl Town {
+    fn new() -> Self {
+        Self { kinds: kvarter_records::translation::test_harness::kinds(), twins: Vec::new() }
+    }
+
+    fn add(&mut self, twin: Twin) {
+        self.twins.push(KnownDevice { twin, ..KnownDevice::default() });
+    }
+
+    fn read<T>(&self, read: impl Fn(&Devices) -> T) -> T {
+        Devices::read_in(&self.kinds, &self.twins, "", read)
+    }
+}
+
+fn devices() -> Town {
+    let mut devices = Town::new();
     for (district, name, kind, id) in [
         ("town", "bin-1", "waste_container", None),
         ("town", "moellevej-12-3", "waste_container", Some("Møllevej 12/3")),
@@ -36,10 +57,9 @@ fn devices() -> Devices {
         let name = format!("districts/{district}/devices/{name}");
         let title = (kind == "water_gauge").then(|| "Nørre Å".to_owned());
         let device = Some(Device { name, kind: kind.to_owned(), labels, title, ..Device::default() });
-        devices.add(&Twin { device, ..Twin::default() }).unwrap();
+        devices.add(Twin { device, ..Twin::default() });
     }
-    moved_bins().iter().try_for_each(|twin| devices.add(twin)).unwrap();
-    devices.add(&retired_bin()).unwrap();
+    moved_bins().into_iter().chain([retired_bin()]).for_each(|twin| devices.add(twin));
     devices
 }
 
@@ -77,7 +97,7 @@ fn table(content: &str, options: &[&str]) -> Result<Table, String> {
     table_of(&devices(), content, options)
 }
 
-fn table_of(devices: &Devices, content: impl AsRef<[u8]>, options: &[&str]) -> Result<Table, String> {
+fn table_of(town: &Town, content: impl AsRef<[u8]>, options: &[&str]) -> Result<Table, String> {
     #[derive(clap::Parser)]
     struct Command {
         #[command(flatten)]
@@ -88,7 +108,9 @@ fn table_of(devices: &Devices, content: impl AsRef<[u8]>, options: &[&str]) -> R
     let words = [&["readings"], options].concat();
     let arguments = <Command as clap::Parser>::parse_from(words).arguments;
     let now = "2026-12-23T12:00:00+01:00[Europe/Copenhagen]".parse().unwrap();
-    let table = arguments.open(file.path()).and_then(|sheet| Table::read(&sheet, &arguments, devices, &now));
+    let table = arguments
+        .open(file.path())
+        .and_then(|sheet| town.read(|devices| Table::read(&sheet, &arguments, devices, &now)));
     table.map_err(|error| error.to_string())
 }
 
@@ -243,10 +265,57 @@ fn a_row_reaches_a_retired_device_by_its_name_or_id_until_its_retirement() {
 
 #[test]
 fn with_a_district_only_the_names_in_that_district_count() {
-    let mut north = Devices::new(kvarter_records::translation::test_harness::kinds(), Some("north"));
-    moved_bins().iter().try_for_each(|twin| north.add(twin)).unwrap();
-    let found = north.find("b", "").unwrap().unwrap();
-    assert_eq!(found.name.short(), "north/a");
+    let Town { kinds, twins } = devices();
+    let found =
+        Devices::read_in(&kinds, &twins, "north", |north| north.find("b", "").unwrap().map(|it| it.name.short()));
+    assert_eq!(found.unwrap(), "north/a");
+}
+
+#[test]
+fn an_ambiguous_device_affects_no_other_row_or_column() {
+    let by_row = "device,time,fillingLevel\nbin-2,2026-12-01,0.5\nbin-1,2026-12-01,0.5";
+    for (content, options) in
+        [(by_row, &[][..]), ("time,bin-2,bin-1\n2026-12-01,0.5,0.5", &["--attribute=fillingLevel"])]
+    {
+        let table = table(content, options).unwrap();
+        assert_eq!(Vec::from_iter(table.series.iter().map(|series| series.device.short())), ["town/bin-1"]);
+        assert!(table.left_out.concat().contains("`bin-2` may be port/bin-2 or town/bin-2"), "{:?}", table.left_out);
+    }
+}
+
+#[test]
+fn rows_of_two_meters_for_one_place_and_time_are_left_out() {
+    let mut town = Town::new();
+    for (name, old, new) in [("school", "7", "8"), ("library", "9", "7")] {
+        let (name, device_id) = (kvarter_conventions::DeviceName::in_full(&format!("town/{name}")), name.to_owned());
+        let exchange_time = Some(time::to_message("2026-12-20T00:00:00Z".parse().unwrap()));
+        let sensor =
+            Sensor { id: new.to_owned(), former_ids: vec![old.to_owned()], exchange_time, ..Sensor::default() };
+        let device = Some(Device { name, kind: "heat_meter".to_owned(), ..Device::default() });
+        town.add(Twin { device, device_id, sensor: Some(Box::new(sensor)), ..Twin::default() });
+    }
+    let content = "device,time,energy\n7,2026-12-18,640\n7,2026-12-19,700\n8,2026-12-19,1\n7,2026-12-21,710";
+    let table = table_of(&town, content, &[]).unwrap();
+    let counts =
+        table.series.iter().map(|it| (it.device.short(), Vec::from_iter(it.readings.iter().map(Reading::number))));
+    assert_eq!(Vec::from_iter(counts), [("town/library".into(), vec![710.0]), ("town/school".into(), vec![640.0])]);
+    assert!(table.left_out.concat().contains("2 values of town/school: two meters"), "{:?}", table.left_out);
+    let refusal = table_of(&town, "device,time,energy\n7,2026-12-19,700\n8,2026-12-19,1", &[]).err().unwrap();
+    assert!(refusal.contains("has no readings to import") && refusal.contains("--correct --at"), "{refusal}");
+}
+
+#[test]
+fn a_device_of_another_kind_with_the_same_id_does_not_count() {
+    let mut town = devices();
+    let name = kvarter_conventions::DeviceName::in_full("port/bin-1");
+    town.add(Twin { device: Some(Device { name, kind: "pump".to_owned(), ..Device::default() }), ..Twin::default() });
+    for content in [
+        "device,time,fillingLevel\nbin-1,2026-12-01,0.5",
+        "device,time,attribute,value\nbin-1,2026-12-01,fillingLevel,0.5",
+        "time,bin-1:fillingLevel\n2026-12-01,0.5",
+    ] {
+        assert_eq!(table_of(&town, content, &[]).unwrap().series[0].device.short(), "town/bin-1", "{content}");
+    }
 }
 
 #[test]
@@ -339,7 +408,7 @@ fn a_file_that_might_be_misread_is_refused_with_the_next_step() {
         ("fillingLevel", "bin-1,2026-03-29 02:30,0.5", "is skipped when summer time begins"),
         ("fillingLevel", "bin-1,2026-12-23 12:01,0.5", "is in the future"),
         ("fillingLevel", "bin-1,1970-01-01,0.5", "is before the year 2000"),
-        ("fillingLevel", "bin-2,2026-12-01,0.5", "`bin-2` may be town/bin-2 or port/bin-2"),
+        ("fillingLevel", "bin-2,2026-12-01,0.5", "`bin-2` may be port/bin-2 or town/bin-2"),
         ("level", "bin-1,2026-12-01,0.5", "name one with --map ATTRIBUTE=COLUMN"),
         ("fillingLevel", "", "has no readings to import"),
     ] {
@@ -401,11 +470,11 @@ fn a_device_is_found_by_its_title() {
 
 #[test]
 fn a_heading_that_is_the_whole_name_of_a_device_states_no_unit() {
-    let mut devices = Devices::new(kvarter_records::translation::test_harness::kinds(), None);
+    let mut devices = Town::new();
     for name in ["bridge-north", "pump-a", "sensor-south"] {
         let name = format!("districts/town/devices/{name}");
         let device = Some(Device { name, kind: "water_gauge".to_owned(), ..Device::default() });
-        devices.add(&Twin { device, ..Twin::default() }).unwrap();
+        devices.add(Twin { device, ..Twin::default() });
     }
     let numbers = |content: &str, options: &[&str]| {
         let series = table_of(&devices, content, options).unwrap().series;

@@ -135,7 +135,10 @@ impl Values {
         titles: &[TitleUnit],
     ) -> Result<Self, String> {
         if attribute.derived {
-            return Err(format!("`{text}` is computed by a service"));
+            return Err(format!(
+                "`{text}` is computed by a {}",
+                if attribute.formula.is_empty() { "service" } else { "formula" }
+            ));
         }
         if attribute.property {
             return Err(format!("`{text}` is a property: set it with `kvarter twin import`"));

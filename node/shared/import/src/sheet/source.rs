@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::fmt::Display;
 use std::fs::File;
-use std::io::{self, BufReader, Chain, Read};
+use std::io::{self, BufReader, Chain, Read, Seek as _, Take};
 use std::ops::Range;
 use std::os::unix::fs::FileExt as _;
 use std::path::{Path, PathBuf};
@@ -13,8 +13,9 @@ use anyhow::{Context as _, anyhow, bail};
 use csv::StringRecord;
 use kvarter_conventions::text::{Encoding, MalformedText};
 
-use super::DecimalMark;
+use super::packing::{temporary_copy, unpacked};
 use super::writer::unprotected;
+use super::{COLUMNS_MAX, DecimalMark, ROW_BYTES_MAX};
 use crate::remark::{self, Remark};
 
 pub(crate) const SEPARATORS: [u8; 4] = *b",;\t|";
@@ -36,15 +37,12 @@ pub(crate) struct Content {
 }
 
 impl Content {
-    /// A pipe is copied to a temporary file, since it can be read only once.
+    /// A compressed file is unpacked. A pipe is copied to a temporary file, since it can be read only once.
     pub(crate) fn open(path: &Path, encoding: Encoding) -> anyhow::Result<Self> {
         let open = || {
-            let mut file = File::open(path)?;
-            if file.metadata()?.is_file() {
-                return Ok(file);
-            }
-            let mut copy = tempfile::tempfile()?;
-            io::copy(&mut file, &mut copy).map(|_| copy)
+            let file = File::open(path)?;
+            let file = if file.metadata()?.is_file() { file } else { temporary_copy(file)? };
+            anyhow::Ok(unpacked(&file)?.unwrap_or(file))
         };
         let file = open().with_context(|| format!("{} cannot be read", path.display()))?;
         Ok(Self { path: path.to_owned(), file: Arc::new(file), offset: 0, encoding })
@@ -61,8 +59,20 @@ impl Content {
         &self.path
     }
 
-    pub(super) fn file(&self) -> io::Result<File> {
-        self.file.try_clone()
+    /// Another file under the same name.
+    pub(super) fn with_file(&self, file: File) -> Self {
+        Self { file: Arc::new(file), ..self.at(0) }
+    }
+
+    pub(super) fn at(&self, offset: u64) -> Self {
+        Self { offset, ..self.clone() }
+    }
+
+    /// All these readers share one position.
+    pub(super) fn reader(&self) -> io::Result<BufReader<File>> {
+        let mut file = self.file.try_clone()?;
+        file.rewind()?;
+        Ok(BufReader::new(file))
     }
 
     /// The first bytes, which show the format.
@@ -236,7 +246,7 @@ impl Source {
 pub struct Rows<R = Box<dyn Read>> {
     /// What errors call the file.
     name: String,
-    reader: csv::Reader<Chain<R, &'static [u8]>>,
+    reader: csv::Reader<Take<Chain<R, &'static [u8]>>>,
     /// The first cell of each record is the row's number in the original.
     is_spool: bool,
     separator: u8,
@@ -254,7 +264,7 @@ impl<R: Read> Rows<R> {
         if has_line_feeds {
             reader.terminator(csv::Terminator::Any(b'\n'));
         }
-        let reader = reader.from_reader(text.chain(END.as_bytes()));
+        let reader = reader.from_reader(text.chain(END.as_bytes()).take(u64::MAX));
         Self { name, reader, is_spool: false, separator, raw: StringRecord::new(), row: StringRecord::new(), line: 0 }
     }
 
@@ -299,24 +309,41 @@ impl<R: Read> Rows<R> {
 
     fn read_raw(&mut self) -> anyhow::Result<bool> {
         let name = &self.name;
-        let has_record = self.reader.read_record(&mut self.raw).map_err(|error| match error.kind() {
-            csv::ErrorKind::Io(error) => unreadable(error, name),
-            _ => anyhow!("{name} cannot be read: {error}"),
-        })?;
+        // The rows of a spool have been in memory before.
+        if !self.is_spool {
+            self.reader.get_mut().set_limit(ROW_BYTES_MAX + BUFFER_BYTES as u64);
+        }
+        let start_line = self.reader.position().line();
+        let read = self.reader.read_record(&mut self.raw);
+        let is_cut = self.reader.get_ref().limit() == 0;
+        let has_record = is_cut
+            || read.map_err(|error| match error.kind() {
+                csv::ErrorKind::Io(error) => unreadable(error, name),
+                _ => anyhow!("{name} cannot be read: {error}"),
+            })?;
         let text = self.raw.as_slice();
         if !has_record || text == END.trim_start() {
             return Ok(false);
         }
         self.line = if self.is_spool {
             self.raw[0].parse()?
+        } else if is_cut {
+            start_line
         } else {
             // A record's own position is before the empty lines above it, so count back from its end.
             let line_feeds = text.matches('\n').count() as u64;
             let first = self.reader.position().line() - line_feeds - u64::from(!text.ends_with(END));
             first.max(self.line + 1)
         };
-        if text.ends_with(END) {
+        if text.ends_with(END) || (is_cut && text.contains('\n')) {
             bail!(remark::open_quote(self.line, name));
+        }
+        if is_cut || (!self.is_spool && self.raw.len() > COLUMNS_MAX) {
+            bail!(remark::damaged(format!(
+                "{name}, line {}: the row has more than {} MiB or {COLUMNS_MAX} cells: check its quotes and line breaks",
+                self.line,
+                ROW_BYTES_MAX >> 20
+            )));
         }
         Ok(true)
     }
@@ -372,11 +399,21 @@ impl Spool {
 
     /// Ends the current row, which is the one with `number` in the original.
     pub(crate) fn end_row(&mut self, number: u64) -> csv::Result<()> {
-        self.writer.write_field(number.to_string())?;
-        self.writer.write_record(self.cells.drain(..))
+        self.end_rows(number..number + 1)
+    }
+
+    /// Ends the current row, which the original has under each of these `numbers`.
+    pub(super) fn end_rows(&mut self, numbers: Range<u64>) -> csv::Result<()> {
+        for number in numbers {
+            self.writer.write_field(number.to_string())?;
+            self.writer.write_record(&self.cells)?;
+        }
+        self.cells.clear();
+        Ok(())
     }
 
     pub(super) fn finish(self) -> anyhow::Result<Source> {
-        Ok(Source::spooled(self.path, Arc::new(self.writer.into_inner()?), self.fraction_columns))
+        let file = self.writer.into_inner().map_err(csv::IntoInnerError::into_error)?;
+        Ok(Source::spooled(self.path, Arc::new(file), self.fraction_columns))
     }
 }

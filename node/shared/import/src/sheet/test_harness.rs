@@ -9,11 +9,8 @@ const RELATIONSHIPS: &str = "http://schemas.openxmlformats.org/officeDocument/20
 /// An `.xlsx` file with these sheets, each a name and rows with `|` between cells. `#1.5` is a number; `%`, `@` and `~`
 /// in place of `#` format it as percent, as a time, and with four digits. All else is text.
 pub(crate) fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
-    let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
-    let mut add = |name: &str, xml: String| {
-        archive.start_file(name, zip::write::SimpleFileOptions::default()).unwrap();
-        archive.write_all(xml.as_bytes()).unwrap();
-    };
+    let mut parts = Vec::new();
+    let mut add = |name: &str, xml: String| parts.push((name.to_owned(), xml));
     let mut names = String::new();
     let mut targets = String::new();
     for (id, (name, rows)) in (1..).zip(sheets) {
@@ -37,6 +34,15 @@ pub(crate) fn workbook(sheets: &[(&str, &str)]) -> Vec<u8> {
     let formats = r#"<numFmts><numFmt numFmtId="164" formatCode="0000"/></numFmts>"#;
     let styles: String = [0, 9, 22, 164].map(|id| format!(r#"<xf numFmtId="{id}"/>"#)).concat();
     add("xl/styles.xml", format!(r#"<styleSheet xmlns="{MAIN}">{formats}<cellXfs>{styles}</cellXfs></styleSheet>"#));
+    archive(&Vec::from_iter(parts.iter().map(|(name, xml)| (name.as_str(), xml.as_bytes()))))
+}
+
+pub(super) fn archive(files: &[(&str, &[u8])]) -> Vec<u8> {
+    let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
+    for (name, content) in files {
+        archive.start_file(*name, zip::write::SimpleFileOptions::default()).unwrap();
+        archive.write_all(content).unwrap();
+    }
     archive.finish().unwrap().into_inner()
 }
 

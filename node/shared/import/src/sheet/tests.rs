@@ -1,8 +1,10 @@
 //! Reads files as people save them, and what the writer has written.
 
+use std::io::Read as _;
+
 use proptest::prelude::*;
 
-use super::test_harness::workbook;
+use super::test_harness::{archive, workbook};
 use super::*;
 
 fn open(bytes: &[u8], name: Option<&str>) -> anyhow::Result<Sheet> {
@@ -61,6 +63,68 @@ fn the_first_sheet_with_a_header_is_read_unless_one_is_named() {
     assert_eq!(rows(&open(&bytes, Some("lamps")).unwrap()).unwrap(), ["2: lamp"]);
     let error = open(&bytes, Some("Pumps")).err().unwrap().to_string();
     assert!(error.ends_with("has no sheet `Pumps`, only `Cover`, `Bins`, `Lamps`"), "{error}");
+}
+
+#[test]
+fn libreoffice_cells_keep_their_places_through_repetitions_comments_and_text_boxes() {
+    let content = r#"<style:style style:name="off"><style:table-properties table:display="false"/></style:style>
+        <table:table table:name="Old" table:style-name="off">ID</table:table><table:table table:name="Empty"/>
+        <table:table table:name="R&amp;D">ID<table:table-row table:number-rows-repeated="2">
+          <table:table-cell office:value-type="string"><office:annotation><text:p>why</text:p></office:annotation><text:p
+            >a<text:s text:c="2"/>&amp;&#248;</text:p><text:p>b</text:p><draw:frame><draw:image/><draw:text-box
+            ><text:p>note</text:p></draw:text-box></draw:frame></table:table-cell>
+          <table:covered-table-cell/>
+          <table:table-cell table:number-columns-repeated="2" office:value="1.50"><text:p>1,5</text:p></table:table-cell>
+          <table:table-cell office:value-type="date" office:date-value="2026-12-01T14:00:00"/>
+          <table:table-cell office:value-type="string" office:string-value=""><text:p>#N/A</text:p></table:table-cell>
+          <table:table-cell table:number-columns-repeated="16000"/></table:table-row>
+        <table:table-row table:number-rows-repeated="1048572"><table:table-cell/></table:table-row>ID</table:table>"#;
+    let id = r#"<table:table-row><table:table-cell office:string-value="id"/></table:table-row>"#;
+    let content = format!("\u{feff}<office:document-content>{}</office:document-content>", content.replace("ID", id));
+    let sheet = open(&archive(&[("content.xml", content.as_bytes())]), None).unwrap();
+    assert_eq!(sheet.to_string(), "list, sheet `R&D`");
+    let row = |line| format!("{line}: a  &ø\nb||1.5|1.5|2026-12-01 14:00:00|#N/A");
+    assert_eq!(rows(&sheet).unwrap(), [row(2), row(3), "1048576: id".to_owned()]);
+}
+
+#[test]
+fn a_compressed_file_is_read_if_it_is_whole_and_has_one_table() {
+    let read = |bytes: &[u8]| {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        std::fs::write(&file, bytes).unwrap();
+        rows(&Sheet::open(file.path(), Encoding::default(), |_| 0)?)
+    };
+    let gzip = |bytes: &[u8]| {
+        let mut packed = Vec::new();
+        flate2::read::GzEncoder::new(bytes, flate2::Compression::fast()).read_to_end(&mut packed).unwrap();
+        packed
+    };
+    let book = workbook(&[("Bins", "id\na")]);
+    let with_extras = archive(&[("out/a.csv", b"id\na"), ("out/a.csv.md5", b"0"), ("__MACOSX/out/._a.csv", b"0")]);
+    for bytes in [[gzip(b"id\n"), gzip(b"a")].concat(), gzip(&book), archive(&[("a.xlsx", &book)]), with_extras] {
+        assert_eq!(read(&bytes).unwrap(), ["2: a"]);
+    }
+    let whole = gzip(b"id\na");
+    let two = archive(&[("a.csv", b"id\na"), ("b.csv", b"id\nb")]);
+    // Each field is changed in the entry's own header and in the archive's directory.
+    let with_field = |offset: usize, byte: u8| {
+        let mut bytes = archive(&[("a.csv", b"id\na")]);
+        let directory = bytes.windows(4).position(|start| start == b"PK\x01\x02").unwrap();
+        bytes[offset] = byte;
+        bytes[directory + 2 + offset] = byte;
+        bytes
+    };
+    let bzip2 = with_field(8, 12);
+    let wrong_checksum = with_field(14, 0);
+    for (bytes, cause) in [
+        (&whole[..whole.len() - 1], "may be cut off"),
+        (&two, "but has 2: `a.csv`, `b.csv`"),
+        (&bzip2, "another method than Deflate"),
+        (&wrong_checksum, "or damaged"),
+    ] {
+        let error = read(bytes).unwrap_err();
+        assert!(format!("{error:#}").contains(cause) && !is_out_of_space(&error), "{error:#}");
+    }
 }
 
 /// The number in the second column of the first row.

@@ -32,6 +32,7 @@ impl OauthSettings {
             client_id: self.client_id,
             secret_file: self.client_secret_file,
             scope: self.scope.unwrap_or_else(|| MICROSOFT_SCOPE.to_owned()),
+            audience: None,
             uses_basic: false,
         };
         OauthClient::new(credentials, tls)

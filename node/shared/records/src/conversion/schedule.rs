@@ -96,7 +96,7 @@ pub fn condition_to_public(sensor: &str, condition: &Condition, kind: &Kind) -> 
             public.limit = Some(value.parse::<bool>().map_or_else(|_text| value.as_str().into(), v1::Value::from));
             *attribute
         }
-        Trigger::Ignored { .. } | Trigger::Uncertain { .. } | Trigger::Silent => return public,
+        Trigger::Ignored { .. } | Trigger::Uncertain { .. } | Trigger::Silent | Trigger::Holds { .. } => return public,
     };
     if let Some(attribute) = kind.attribute(number) {
         public.attribute.clone_from(&attribute.name);

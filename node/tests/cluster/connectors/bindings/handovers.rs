@@ -162,7 +162,7 @@ async fn only_a_binding_moves_a_lamp_to_another_site_and_the_old_one_gets_full_l
 }
 
 impl Town {
-    async fn connect_mqtt(&self, name: &'static str) -> (Mosquitto, Connector<'_>) {
+    pub(super) async fn connect_mqtt(&self, name: &'static str) -> (Mosquitto, Connector<'_>) {
         let broker = Mosquitto::plain_pumps(&self.dir_of(name)).await;
         let connector = self.connect(name, broker.arguments()).await;
         connector.eventually("it is ready", async || broker.is_ready()).await;

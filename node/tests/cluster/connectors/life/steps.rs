@@ -1,6 +1,6 @@
-//! What can happen in a life, in which order, and what the plants should do afterwards. Pure.
+//! What can happen in a life, in which order, and what the devices should do afterwards. Pure.
 //!
-//! A new step needs a variant of [`Step`], a place in [`SHUFFLED_STEPS`], and an arm in `Pair::carry_out`.
+//! A new step needs a variant of [`Step`], a place in [`SHUFFLED_STEPS`], and an arm in `Pair::carry_out` or `Pair::steer`.
 use rand::SeedableRng as _;
 use rand::rngs::StdRng;
 use rand::seq::{IndexedRandom as _, SliceRandom as _};
@@ -18,7 +18,9 @@ pub(super) enum Step {
     PutBack,
     ToggleExemption,
     RestartConnector,
+    /// The sources go on sending.
     Retire,
+    RegisterAgain,
     // These happen to the subject alone.
     Rename,
     /// The new district is outside of the connector's role.
@@ -29,7 +31,14 @@ pub(super) enum Step {
     MoveHome,
 }
 
-/// Every life has each of these, and one of them twice.
+impl Step {
+    fn needs_plants(self) -> bool {
+        let is_move = matches!(self, Self::Rename | Self::Move | Self::Merge | Self::MoveHome);
+        !is_move && !matches!(self, Self::RestartConnector | Self::Retire | Self::RegisterAgain)
+    }
+}
+
+/// Every life of plants has each of these, and one of them twice.
 const SHUFFLED_STEPS: [Step; 12] = [
     Step::HoldForAnHour,
     Step::LetHoldExpire,
@@ -80,6 +89,7 @@ impl Expected {
             Step::ToggleExemption => self.is_exempt = !self.is_exempt,
             Step::Move | Step::Merge => self.is_away = true,
             Step::MoveHome => self.is_away = false,
+            Step::RegisterAgain => self.is_exempt = false,
             Step::RestartConnector | Step::Rename => {}
         }
     }
@@ -98,8 +108,8 @@ impl Expected {
     fn prerequisite(self, step: Step) -> Option<Step> {
         let ends_hold = matches!(step, Step::LetHoldExpire | Step::Release | Step::TakeOut | Step::Retire);
         let sets_value = matches!(step, Step::Hold | Step::HoldForAnHour | Step::Command);
-        // The control already shows what a restart does to a device at home.
-        let needs_move = matches!(step, Step::RestartConnector | Step::Merge | Step::MoveHome);
+        // The control already shows what a restart or a retirement does to a device at home.
+        let needs_move = matches!(step, Step::RestartConnector | Step::Merge | Step::MoveHome | Step::Retire);
         match self.control {
             Control::Repair if ends_hold || sets_value => Some(Step::PutBack),
             Control::Local if ends_hold => Some(Step::Hold),
@@ -110,8 +120,9 @@ impl Expected {
     }
 }
 
-/// A life begins with a hold, and ends with the retirement of the held devices.
-pub(super) fn draw_life(seed: u64) -> Vec<Step> {
+/// A life begins with a hold. At its end, the held devices are retired and registered again. Devices that only report
+/// skip the steps that need plants.
+pub(super) fn draw_life(seed: u64, has_plants: bool) -> Vec<Step> {
     let mut random = StdRng::seed_from_u64(seed);
     let mut remaining = SHUFFLED_STEPS.to_vec();
     remaining.extend(SHUFFLED_STEPS.choose(&mut random));
@@ -125,6 +136,8 @@ pub(super) fn draw_life(seed: u64) -> Vec<Step> {
         append(remaining.remove(possible.unwrap_or(0)), &mut life, &mut expected);
     }
     append(Step::Retire, &mut life, &mut expected);
+    life.push(Step::RegisterAgain);
+    life.retain(|step| has_plants || !step.needs_plants());
     life
 }
 

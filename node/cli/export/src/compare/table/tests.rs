@@ -6,7 +6,7 @@ use kvarter_import::sheet::Dialect;
 use prost_types::Timestamp;
 
 use super::*;
-use crate::compare::inventory::{Asset, Inventory};
+use crate::compare::inventory::{Asset, EarlierTarget, Inventory};
 use crate::compare::period::ComparedPeriod;
 use crate::compare::question::{Question, RowSubject};
 use crate::history::NameOrId;
@@ -254,4 +254,25 @@ fn a_csv_file_has_the_figures_and_keeps_a_title_as_text() {
     assert!(file.contains(";divisor (m²);value (kWh/m²);"), "{file}");
     let expected = "a/school;'=1+1;2026-01-01;2026-01-03;100;120;100;1;1,2;25;;;3;2;false;true;missing;;;";
     assert_eq!(file.lines().last(), Some(expected));
+}
+
+#[test]
+fn a_meter_counts_where_it_was_on_each_day_also_after_its_retirement() {
+    let mut town = SmallTown::new();
+    let second_day = town.evidence.years.current.first.tomorrow().unwrap();
+    let in_school_until = |end_day| {
+        vec![EarlierTarget { reference: "building".to_owned(), target: Some("a/school".to_owned()), end_day }]
+    };
+    town.meter("a/moved", "a/gym", "1 2 4", "8 8 8").earlier_targets = in_school_until(second_day);
+    town.meter("a/old", "a/school", "10 20 -", "80 80 80");
+    let end_day = second_day.tomorrow().unwrap();
+    let old = town.inventory.meters.pop().unwrap();
+    let (earlier_targets, end_day) = (in_school_until(end_day), Some(end_day));
+    town.inventory.retired.push(Asset { is_retired: true, building: None, earlier_targets, end_day, ..old });
+    let [school, gym] = ["a/school", "a/gym"].map(|name| town.row(name));
+    assert_eq!(
+        [school.used, school.used_before, gym.used, gym.used_before],
+        [Some(31.0), Some(264.0), Some(6.0), None]
+    );
+    assert_eq!((school.days_compared, town.table().unassigned_meters), (2, 0));
 }

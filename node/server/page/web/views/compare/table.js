@@ -27,7 +27,7 @@ export function rowTitle({ key }, rows) {
 
 /** @param {number | null | undefined} value @param {Attribute} attribute */
 export function amountText(value, attribute) {
-  return typeof value === "number" ? Object.values(quantity(value, attribute.unit)).join(" ").trim() : "–";
+  return typeof value === "number" ? Object.values(quantity(value, attribute.unit, Boolean(attribute.formula))).join(" ").trim() : "–";
 }
 
 /** The percentage, or else the difference. @param {ReturnType<typeof changeOf> | null} change @param {Attribute} attribute */

@@ -17,7 +17,7 @@ const COMPLETE_MARKS = ["false_reading", "overflow", "late", "estimated"];
 
 /** Whether its values add up over time, as a meter's use does. @param {Attribute} attribute */
 export function isAdditive({ summary }) {
-  return summary === "counter" || summary === "balance";
+  return summary === "counter" || summary === "balance" || summary === "amount";
 }
 
 /** `null` without any value. Decibels are combined as energy. @param {number[]} values @param {Combination} combination @param {Attribute} attribute */

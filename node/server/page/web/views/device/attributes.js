@@ -7,7 +7,10 @@ import { RecordText, Sentences, reasonText } from "../../sentences.js";
 import { districtOf } from "../../town.js";
 import { ListTable, ValueLine } from "../../values.js";
 import { html, useState } from "../../vendor/preact.js";
-import { duration, shown as written, t, titleOf } from "../../words.js";
+import { duration, shortMoment, shown as written, t, titleOf } from "../../words.js";
+import { LeftOut } from "../formulas/formula.js";
+import { isPart, selectedDistricts } from "./part.js";
+import { Derivation, missingCountOf } from "./results.js";
 import { SetForm, heldText } from "./set.js";
 import { OPERATOR, ageOf, allowedPriorities, isControl, valuesOf } from "./twin.js";
 
@@ -35,7 +38,7 @@ function clearedPriorities({ shown, attribute }) {
 }
 
 /**
- * An attribute's title, the cell `children` and its buttons. Below them come its form, or the tables of a list.
+ * An attribute's title, the cell `children` and its buttons. Below them come its form, the tables of a list, or its formula.
  * @param {RowProps & {values: {value?: Value, caption?: string}[], isOld?: boolean, children: any}} props
  *   `values`: those that the cell shows. The form begins with the first.
  */
@@ -67,15 +70,17 @@ function Row({ shown, attribute, values, isOld = false, children }) {
     </td></tr>`}
     ${!isOpen && hasTable && html`<tr><td colspan="3" class="below">
       ${values.map((list) => html`<${ListTable} attribute=${attribute} district=${districtOf(shown.twin.device)} ...${list} />`)}
-    </td></tr>`}`;
+    </td></tr>`}
+    ${attribute.formula && html`<tr><td colspan="3" class="below"><${Derivation} shown=${shown} attribute=${attribute} /></td></tr>`}`;
 }
 
 /** @param {RowProps} props */
 function ReadingRow({ shown, attribute }) {
   const { reported, desired } = valuesOf(shown.twin, attribute);
   const age = ageOf(shown, attribute);
-  const hasAge = age.isOld || (age.ms > AGE_SHOWN_MS && age.ms !== Infinity && !attribute.derived && !isService(shown.kind.name));
+  const hasAge = age.isOld || (age.ms > AGE_SHOWN_MS && age.ms !== Infinity && (!attribute.derived || attribute.formula) && !isService(shown.kind.name));
   const preset = isService(shown.kind.name) ? shown.kind.safeState?.[attribute.name] : undefined;
+  const absence = attribute.formula ? t("formulas-no-value") : t("device-not-reported");
   const isDesiredApart = desired && JSON.stringify(reported?.value) !== JSON.stringify(desired.value);
   const values = [];
   if (isDesiredApart) values.push({ value: desired.value, caption: t("device-desired") });
@@ -85,8 +90,9 @@ function ReadingRow({ shown, attribute }) {
   const line = (/** @type {Value | undefined} */ value) => html`<${ValueLine} attribute=${attribute} value=${value} district=${districtOf(shown.twin.device)} />`;
   return html`<${Row} shown=${shown} attribute=${attribute} values=${values} isOld=${age.isOld}>
     ${isSaid ? html`<${Sentences} text=${reported?.value?.text} kind=${shown.kind.name} district=${districtOf(shown.twin.device)} />` : reported && line(reported.value)}
-    ${!reported && !desired && html`<span class="quiet">${preset ? t("device-by-default", { value: written(preset, attribute) }) : t("device-not-reported")}</span>`}
-    <${Quality} quality=${reported?.quality} />
+    ${!reported && !desired && html`<span class="quiet">${preset ? t("device-by-default", { value: written(preset, attribute) }) : absence}</span>`}
+    <${Quality} quality=${reported?.quality} /><${LeftOut} count=${missingCountOf(shown.twin, attribute)} />
+    ${attribute.summary === "amount" && reported?.observeTime && html`<div class="small quiet">${t("formulas-in-hour", { time: shortMoment(Date.parse(reported.observeTime)) })}</div>`}
     ${reported?.quality === "QUALITY_UNCERTAIN" && html`<div class="small quiet">${reasonText(shown.kind.name, { sentences: reported.doubtSentences }) || t("uncertain-hint")}</div>`}
     ${hasAge && html`<div class="age small quiet">${t("time-ago", { time: duration(age.ms) })}${age.isOld && html` <${Badge} state="noContact">${t("device-old")}<//>`}</div>`}
     ${desired && !isControl(shown, attribute) && html`
@@ -94,6 +100,13 @@ function ReadingRow({ shown, attribute }) {
       <div class="small quiet">${heldText(desired)}</div>
       <${Outranked} shown=${shown} attribute=${attribute} />`}
   <//>`;
+}
+
+/** @param {RowProps & {value: Value | undefined}} props */
+function FactValue({ shown: { twin }, attribute, value }) {
+  if (attribute.name === "description" && value?.text) return html`<${RecordText} twin=${twin} text=${value.text} />`;
+  if (attribute.name === "districts" && value?.text && isPart(twin)) return html`${selectedDistricts(twin)}`;
+  return html`<${ValueLine} attribute=${attribute} value=${value} district=${districtOf(twin.device)} />`;
 }
 
 /** A label can stand in for a reference. @param {RowProps} props */
@@ -105,19 +118,18 @@ function FactRow({ shown, attribute }) {
   // Every personal value has an end, which nobody has chosen.
   const held = desired?.holder && (isRecord(shown.kind.name) ? desired.priority === OPERATOR && heldText({ ...desired, untilTime: undefined }) : heldText(desired));
   return html`<${Row} shown=${shown} attribute=${attribute} values=${[{ value }]}>
-    ${attribute.name === "description" && value?.text ? html`<${RecordText} twin=${shown.twin} text=${value.text} />`
-      : html`<${ValueLine} attribute=${attribute} value=${value} district=${districtOf(shown.twin.device)} />`}
+    <${FactValue} shown=${shown} attribute=${attribute} value=${value} />
     ${held && html`<div class="small quiet">${held}</div>`}
     ${reported && html`<div class="small quiet">${isReportedOtherwise ? t("device-device-reports", { value: written(reported.value, attribute) }) : t("device-reported-by-device")}</div>`}
     ${!isRecord(shown.kind.name) && html`<${Outranked} shown=${shown} attribute=${attribute} />`}
   <//>`;
 }
 
-/** Whether an attribute has a row. A reading that has no value and cannot be set has none. @param {Shown} shown @param {Attribute} attribute */
+/** Whether an attribute has a row. A reading that has no value and is neither set nor computed has none. @param {Shown} shown @param {Attribute} attribute */
 export function hasRow(shown, attribute) {
   const { reported, desired } = valuesOf(shown.twin, attribute);
   const isBlank = isFieldbus(attribute) && reported?.value?.text === "";
-  return isFact(shown, attribute) || Boolean(attribute.writable || (reported && !isBlank) || desired);
+  return isFact(shown, attribute) || Boolean(attribute.writable || attribute.formula || (reported && !isBlank) || desired);
 }
 
 /** @param {{shown: Shown, attributes: Attribute[], label: string}} props */

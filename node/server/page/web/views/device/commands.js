@@ -1,19 +1,43 @@
 // Sends commands to one device, and shows their receipts.
 import { holdMaxMs } from "../../access.js";
-import { change, stream } from "../../api.js";
+import { CallError, change, readStream } from "../../api.js";
 import { ValueInput } from "../../fields.js";
 import { typedArguments } from "../../parse.js";
 import { useWork } from "../../parts.js";
 import { HOLD_DEFAULT_MS } from "../../parts/duration.js";
 import { Card } from "../../parts/layout.js";
 import { html, useEffect, useState } from "../../vendor/preact.js";
+import { pause } from "../../wait.js";
 import { moment, optionalText, shown, t, titleOf, unitOf } from "../../words.js";
-
-/**
- */
 
 const FINAL = ["COMMAND_STATE_SUCCEEDED", "COMMAND_STATE_FAILED", "COMMAND_STATE_EXPIRED", "COMMAND_STATE_CANCELLED"];
 const RECEIPTS_MAX = 8;
+/** The pause before a failed stream is opened again doubles from the first to the last. */
+const PAUSE_MIN_MS = 500;
+const PAUSE_MAX_MS = 10_000;
+/** The command has ended too long ago, or the user may no longer read it. */
+const LASTING_REASONS = ["NOT_FOUND", "FORBIDDEN"];
+
+/**
+ * Notes each state of a command until it has ended. A stream fails when its node stops, or while the shard has no leader.
+ * @param {string} name @param {(state: Command) => void} note @param {AbortSignal} signal
+ */
+async function follow(name, note, signal) {
+  const collect = async (/** @type {AsyncGenerator<Command>} */ states) => {
+    for await (const state of states) note(state);
+  };
+  let pauseMs = PAUSE_MIN_MS;
+  while (!signal.aborted) {
+    try {
+      await readStream("CommandService/WatchCommand", { name }, collect, signal);
+      return;
+    } catch (error) {
+      if (error instanceof CallError && LASTING_REASONS.includes(error.reason)) return;
+    }
+    await pause(pauseMs * (1 + Math.random() / 2));
+    pauseMs = Math.min(2 * pauseMs, PAUSE_MAX_MS);
+  }
+}
 
 /** Commands that were sent from this tab, with each state that was seen. @param {string} name */
 function useReceipts(name) {
@@ -26,19 +50,16 @@ function useReceipts(name) {
     window.sessionStorage.setItem(key, JSON.stringify(next));
     return next;
   });
-  const follow = async (/** @type {string} */ command, /** @type {AbortSignal} */ signal) => {
-    for await (const state of stream("CommandService/WatchCommand", { name: command }, { signal })) note(state);
-  };
   const [abort] = useState(() => new AbortController());
   useEffect(() => {
     const kept = /** @type {Command[][]} */ (JSON.parse(window.sessionStorage.getItem(key) ?? "[]"));
     setCommands(kept);
-    for (const states of kept) if (!FINAL.includes(states.at(-1)?.state ?? "")) follow(states[0].name, abort.signal).catch(() => {});
+    for (const states of kept) if (!FINAL.includes(states.at(-1)?.state ?? "")) follow(states[0].name, note, abort.signal);
     return () => abort.abort();
   }, [name]);
   const begin = (/** @type {Command} */ issued) => {
     note(issued);
-    follow(issued.name, abort.signal).catch(() => {});
+    follow(issued.name, note, abort.signal);
   };
   return { commands, begin };
 }

@@ -55,8 +55,9 @@ export function summaryNotes({ sumsUntilTime, hoursUntilTime, cutUntilTime }) {
   ];
 }
 
-/** A counter's chart shows its use, but its readings are counts. @param {Attribute} attribute */
+/** A counter's chart shows its use, but its readings are counts. An amount has the time of its hour's end. @param {Attribute} attribute */
 function valueHeading(attribute) {
+  if (attribute.summary === "amount") return withUnit(t("formulas-hourly-heading", { attribute: titleOf(attribute) }), attribute);
   const title = attribute.summary === "counter" ? t("device-meter-reading", { attribute: titleOf(attribute) }) : titleOf(attribute);
   return withUnit(title, attribute);
 }
@@ -85,7 +86,8 @@ export async function downloadHistory(device, attribute, period) {
     described = page.attribute ?? described;
     for (const point of /** @type {Point[]} */ (page.points ?? [])) {
       const time = new Date(point.time);
-      hasUse ||= Boolean(point.statedUse);
+      // The stated use of an amount repeats its value.
+      hasUse ||= Boolean(point.statedUse) && described.summary !== "amount";
       rows.push([time, valueCell(point, attribute), remark(point), title, offsetMs(time.getTime()) / HOUR_MS, microsecondOf(point), ...statedCells(point)]);
     }
     if (rows.length >= ROWS_MAX) throw new InputError(t("device-too-many-rows"));

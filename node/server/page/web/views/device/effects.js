@@ -40,6 +40,7 @@ function sentence({ type, subject = "", detail = "", devices: names, deviceCount
     case "EFFECT_TYPE_SCHEDULE_GAINS": return t("move-schedule-gains", { subject, devices });
     case "EFFECT_TYPE_SCHEDULE_LOSES": return t("move-schedule-loses", { subject, devices });
     case "EFFECT_TYPE_PLAYBOOK": return t("move-playbook", { subject, devices });
+    case "EFFECT_TYPE_FORMULA_LOSES": return t("move-formula-loses", { subject, devices });
     case "EFFECT_TYPE_TRIAL": return t("move-trial", { subject, devices });
     case "EFFECT_TYPE_ROLE_GAINS": return t("move-role-gains", { role: roleTitle(detail), who, devices });
     case "EFFECT_TYPE_ROLE_LOSES": return t("move-role-loses", { role: roleTitle(detail), who, devices });

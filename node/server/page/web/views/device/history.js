@@ -1,5 +1,5 @@
 // The history of one attribute of a twin, and what people and services did to it meanwhile.
-import { Chart, isCharted } from "../../chart.js";
+import { Chart, isCharted, isUse } from "../../chart.js";
 import { behindMs, deviceNow } from "../../city.js";
 import { dayOf } from "../../clock.js";
 import { holderTitle } from "../../holders.js";
@@ -26,6 +26,8 @@ import { ageOf, isComparable, valuesOf } from "./twin.js";
 
 const LINES_MAX = 50;
 const EVERY_MS = 5000;
+/** The gap of an erasure reaches from the reading before it to the one after it. Most meters are read at least daily. */
+const ERASURE_MARGIN_MS = DAY_MS;
 
 /** @param {Event} event @param {Shown} shown @param {Attribute} attribute */
 function eventText({ event, who, value }, { kind }, attribute) {
@@ -54,14 +56,31 @@ export function markText(mark) {
   return optionalText(`device-mark-${mark.replaceAll("_", "-")}`) ?? mark;
 }
 
-/** What a counter did besides plain counting, from the first such time to the last. @param {{points: Point[]}} props */
-function CounterMarks({ points }) {
+/** The time that a mark of a point is about. A gap ends where stated use begins. @param {Point} point @param {string} mark */
+function spanOfMark({ beginTime, endTime, statedUse }, mark) {
+  const gapEndTime = mark === "missing" ? statedUse?.beginTime : undefined;
+  return { beginMs: Date.parse(beginTime ?? ""), endMs: Date.parse(gapEndTime ?? endTime ?? "") };
+}
+
+/** Whether an erasure explains a gap in the readings. @param {{beginMs: number, endMs: number}} gap @param {ErasedSpan} erased */
+function isGapOf(gap, erased) {
+  const beginMs = Date.parse(erased.beginTime);
+  const endMs = Date.parse(erased.endTime);
+  const overlaps = gap.beginMs <= endMs && beginMs <= gap.endMs;
+  return overlaps && beginMs - gap.beginMs <= ERASURE_MARGIN_MS && gap.endMs - endMs <= ERASURE_MARGIN_MS;
+}
+
+/**
+ * What a counter did besides plain counting, from the first such time to the last. An erased span has a note of its own.
+ * @param {{points: Point[], erased: ErasedSpan[]}} props
+ */
+function CounterMarks({ points, erased }) {
   const names = [...new Set(points.flatMap(({ marks = [] }) => marks))];
   return names.map((name) => {
-    const marked = points.filter(({ marks }) => marks?.includes(name));
-    const { endTime, statedUse } = marked[marked.length - 1];
-    const gapEndTime = name === "missing" ? statedUse?.beginTime : undefined;
-    const times = [marked[0].beginTime, gapEndTime ?? endTime].map((time) => moment(Date.parse(time ?? "")));
+    const marked = points.filter(({ marks }) => marks?.includes(name)).map((point) => spanOfMark(point, name));
+    const spans = name === "missing" ? marked.filter((gap) => !erased.some((span) => isGapOf(gap, span))) : marked;
+    if (spans.length === 0) return null;
+    const times = [spans[0].beginMs, spans[spans.length - 1].endMs].map((ms) => moment(ms));
     return html`<p key=${name}><${Badge} state="warning">${times.join(" – ")}<//> ${markText(name)}</p>`;
   });
 }
@@ -117,7 +136,7 @@ function Course({ shown, attribute, period, query }) {
       : html`<${Lines} items=${points} text=${pointText} nowMs=${deviceNow(device)} label=${label} />`)}
     ${[...erased.map(erasedText), ...summaryNotes(kept.data ?? {})].map((note) => html`<p class="quiet">${note}</p>`)}
     ${kept.data?.uncertainCount && html`<p><${Badge} state="warning">${t("device-uncertain-values", { count: Number(kept.data.uncertainCount) })}<//></p>`}
-    <${CounterMarks} points=${points} />
+    <${CounterMarks} points=${points} erased=${erased} />
     ${outOfRange > 0 && html`<p><${Badge} state="warning">${t("device-values-out-of-range", { count: outOfRange })}<//></p>`}
     ${events.length > 0 && html`<details><summary>${t("device-events")}</summary>
       <${Lines} items=${events} text=${(/** @type {Event} */ event) => eventText(event, shown, attribute)} label=${t("device-events")} />
@@ -142,7 +161,7 @@ function firstShown({ twin }, attributes) {
   const reported = single.filter((one) => valuesOf(twin, one).reported);
   const charted = reported.filter(isCharted);
   // Imported readings are not in the twin, and most are of a counter.
-  const imported = single.find((one) => one.summary === "counter") ?? single.find(isComparable);
+  const imported = single.find(isUse) ?? single.find(isComparable);
   return charted.find((one) => one.unit) ?? charted[0] ?? reported[0] ?? imported ?? single[0] ?? attributes[0];
 }
 
@@ -156,8 +175,8 @@ function CompareLink({ device, attribute }) {
 export function History({ shown, attributes }) {
   const attribute = attributes.find((one) => one.name === place.value.query.get("attribute")) ?? firstShown(shown, attributes);
   const nowMs = deviceNow(shown.device);
-  // The readings of meters often come days later.
-  const mayBeLate = attribute.summary === "counter" || Boolean(shown.twin.reporting?.delayS);
+  // The readings of meters often come days later, and so do the results that follow from them.
+  const mayBeLate = attribute.summary === "counter" || Boolean(attribute.formula ?? shown.twin.reporting?.delayS);
   const query = mayBeLate ? withRecentPeriod(place.value.query, ageOf(shown, attribute).ms, nowMs) : place.value.query;
   const period = periodOf(query, nowMs);
   const from = period ? dayOf(period.beginMs) : (query.get("from") ?? "");

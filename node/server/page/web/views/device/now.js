@@ -11,6 +11,8 @@ import { OWN_FROM } from "../../services.js";
 import { html, useState } from "../../vendor/preact.js";
 import { duration, isCapped, isShare, plainValue, quantity, shown as written, t, titleOf } from "../../words.js";
 import { supersededAttributes } from "../connectors/deliveries.js";
+import { LeftOut, isMissingCount } from "../formulas/formula.js";
+import { missingCountOf } from "./results.js";
 import { SetForm, heldText } from "./set.js";
 import { OPERATOR, ageOf, allowedPriorities, isControl, valuesOf } from "./twin.js";
 
@@ -20,7 +22,8 @@ const FIGURES_MAX = 3;
 
 /** The first readings of a kind say most about its twins. @param {Shown} shown */
 function mainAttributes({ twin, kind }) {
-  const readings = (kind.attributes ?? []).filter((one) => isCharted(one) && !isFieldbus(one) && !one.property && one.summary !== "direction" && valuesOf(twin, one).reported);
+  const isFigure = (/** @type {Attribute} */ one) => isCharted(one) && !isFieldbus(one) && !isMissingCount(one) && !one.property && one.summary !== "direction";
+  const readings = (kind.attributes ?? []).filter((one) => isFigure(one) && valuesOf(twin, one).reported);
   const own = isService(kind.name) ? readings.filter((one) => (one.number ?? 0) >= OWN_FROM && !one.writable) : readings;
   const superseded = supersededAttributes(twin);
   return own.filter((one) => !superseded.includes(one.name)).slice(0, FIGURES_MAX);
@@ -33,8 +36,8 @@ function MainValue({ shown, attribute }) {
   const amount = plainValue(reported?.value);
   const isPercent = isShare(attribute);
   const isQuantity = typeof amount === "number" && (isPercent || (attribute.unit && attribute.unit !== "SEC")) && !isCapped(amount, attribute);
-  const figure = isQuantity ? quantity(isPercent ? amount * 100 : amount, isPercent ? "P1" : attribute.unit) : { value: written(reported?.value, attribute) };
-  const note = html`${titleOf(attribute)}<${Quality} quality=${reported?.quality} />
+  const figure = isQuantity ? quantity(isPercent ? amount * 100 : amount, isPercent ? "P1" : attribute.unit, Boolean(attribute.formula)) : { value: written(reported?.value, attribute) };
+  const note = html`${titleOf(attribute)}<${Quality} quality=${reported?.quality} /><${LeftOut} count=${missingCountOf(shown.twin, attribute)} />
     ${age.isOld && html` <${Badge} state="noContact">${t("time-ago", { time: duration(age.ms) })}<//>`}`;
   return html`<div class=${[age.isOld && "old", typeof amount !== "number" && "word"].filter(Boolean).join(" ")}>
     <${Figure} ...${figure} note=${note} />

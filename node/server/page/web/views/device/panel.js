@@ -7,6 +7,7 @@ import { newScheduleAddress } from "../../schedules.js";
 import { districtOf } from "../../town.js";
 import { html } from "../../vendor/preact.js";
 import { districtTitle, short, t, titleOf } from "../../words.js";
+import { isMissingCount } from "../formulas/formula.js";
 import { Departures } from "../system/now/departures.js";
 import { KIND as WORK_ORDER } from "../work/order.js";
 import { WorkCard } from "../work/row.js";
@@ -23,7 +24,7 @@ function Summary({ shown }) {
   const toSchedule = newScheduleAddress(twin.device);
   const stated = (kind.attributes ?? []).filter((one) => {
     const { property, reported, desired } = valuesOf(twin, one);
-    return !isFieldbus(one) && (property ?? reported ?? desired);
+    return !isFieldbus(one) && !isMissingCount(one) && (property ?? reported ?? desired);
   });
   const values = kind.name === WORK_ORDER
     ? html`<${WorkCard} twin=${twin} again=${shown.again} />`

@@ -3,7 +3,7 @@ import { tick } from "../../city.js";
 import { Content } from "../../content.js";
 import { Badge, attributeOf } from "../../parts.js";
 import { html } from "../../vendor/preact.js";
-import { t } from "../../words.js";
+import { districtTitle, locale, t } from "../../words.js";
 import { KIND, standingOf } from "../cluster/edge.js";
 
 /** @typedef {import("../../content.js").Name<"part">} Name */
@@ -21,6 +21,18 @@ export function isPart({ device }) {
 /** @param {Twin} twin */
 export function isPublisher(twin) {
   return isPart(twin) && new Content(KIND, twin).text("sort") === "publish";
+}
+
+/**
+ * The titles of a publisher's districts. The stored text is such as `25=1f;17:north,quay 25:hill`, as `districts_text` in
+ * `node/edge/publish/src/bookmark.rs` writes it. A publisher without districts covers all of them.
+ * @param {Twin} twin
+ */
+export function selectedDistricts(twin) {
+  const [, groups = ""] = new Content(KIND, twin).text("districts").split(";");
+  const names = groups.split(" ").flatMap((group) => group.split(":")[1]?.split(",") ?? []);
+  if (names.length === 0) return t("all-districts");
+  return new Intl.ListFormat(locale()).format(names.map(districtTitle).sort(new Intl.Collator(locale()).compare));
 }
 
 /** The stored status is out of date once the part's processes are gone. This state is not. @param {{twin: Twin}} props */

@@ -15,6 +15,8 @@ import { moment, plainValue, relative, shown as written, t, titleOf, twinTitle, 
  */
 
 const EXCHANGE = "SensorService/ExchangeSensor";
+/** @type {Attribute} */
+const TIME = { name: "time", type: "VALUE_TYPE_NUMBER", time: true };
 
 /** The counts that were typed for one of the two meters. @param {FormData} form @param {Attribute[]} counters @param {"old" | "new"} meter */
 function countsOf(form, counters, meter) {
@@ -22,6 +24,14 @@ function countsOf(form, counters, meter) {
     const typed = String(form.get(`${meter} ${counter.name}`)).trim();
     return typed ? [[counter.name, Number(plainValue(parseValue(counter, typed, titleOf(counter))))]] : [];
   }));
+}
+
+/** The time of the exchange, if one was typed. @param {FormData} form */
+function exchangeTimeOf(form) {
+  const typed = String(form.get(TIME.name));
+  if (!typed) return undefined;
+  const seconds = Number(plainValue(parseValue(TIME, typed, t("sensor-time"))));
+  return new Date(seconds * 1000).toISOString();
 }
 
 /** @param {{counter: Attribute, onInput: () => void}} props */
@@ -67,6 +77,7 @@ function isUntouched({ device, sensor, desired, formerNames }) {
  */
 function objectionOf(failure) {
   if (!(failure instanceof CallError)) throw failure;
+  if (failure.field === "exchange_time") throw new InputError(t("sensor-time-refused"), { cause: failure });
   const isConfirmable = failure.errorCause === "ERROR_CAUSE_UNCONFIRMED_COUNT";
   if (!isConfirmable && failure.field !== "old_counts") throw failure;
   return { message: failure.message, isConfirmable };
@@ -97,7 +108,7 @@ function ExchangeDialog({ shown: { twin, kind, again }, correct, close }) {
   useEffect(() => setDuplicate(null), [id]);
   const submit = async (/** @type {FormData} */ form) => {
     const counts = { oldCounts: countsOf(form, counters, "old"), newCounts: countsOf(form, counters, "new") };
-    const request = { name: twin.device.name, sensorId: id, ...counts, correct, confirmed: form.has("confirmed") };
+    const request = { name: twin.device.name, sensorId: id, ...counts, exchangeTime: exchangeTimeOf(form), correct, confirmed: form.has("confirmed") };
     const { otherDevice, refusal } = await change(EXCHANGE, { ...request, dryRun: true }).catch((failure) => ({ refusal: objectionOf(failure) }));
     if (refusal) return setObjection(refusal);
     const [other] = otherDevice ? await getTwins([otherDevice]) : [];
@@ -118,6 +129,8 @@ function ExchangeDialog({ shown: { twin, kind, again }, correct, close }) {
       </label>
       ${id && !isRecent && html`<p class="small" data-tone="warning">${t("sensor-not-heard")}</p>`}
       <${SenderPicker} senders=${senders} id=${id} pick=${setId} />
+      <label class="field">${t("sensor-time")} <input name=${TIME.name} type="datetime-local" onInput=${() => setObjection(null)} /></label>
+      ${!correct && html`<p class="small quiet">${t("sensor-time-hint")}</p>`}
       ${counters.length > 0 && !correct && html`<p class="small quiet">${t("sensor-counts-hint")}</p>`}
       ${counters.map((counter) => html`<${Counts} key=${counter.name} counter=${counter} onInput=${() => setObjection(null)} />`)}
       ${objection && html`<${CountObjection} objection=${objection} mayBeRepeat=${Boolean(twin.sensor) && !correct} />`}

@@ -5,11 +5,12 @@ import { isFieldbus } from "../../fieldbus.js";
 import { isCommanded, isRecord, isService, kinds, useRead } from "../../parts.js";
 import { isSchedule } from "../../schedules.js";
 import { ageMs, full, twinTitle } from "../../words.js";
+import { isMissingCount } from "../formulas/formula.js";
 import { KIND as WORK_ORDER, taskTitle, workOrderOf } from "../work/order.js";
 
 /**
- * @typedef {{twin: Twin, kind: Kind, device: number, again: () => void}} Shown
- *   `device`: the twin's number in the city, or -1. `again` reads the twin at once.
+ * @typedef {{twin: Twin, kind: Kind, device: number, again: () => void, formulas?: import("./results.js").FormulaInputs[], readInputs?: () => void}} Shown
+ *   `device`: the twin's number in the city, or -1. `again` reads the twin at once. `useResults` adds the last two.
  */
 
 export const OPERATOR = "PRIORITY_OPERATOR";
@@ -39,7 +40,7 @@ export function headingOf({ twin, kind }) {
 export function isComparable(attribute) {
   const { type, time, property, summary = "" } = attribute;
   const isNumber = type === "VALUE_TYPE_NUMBER" || type === "VALUE_TYPE_INTEGER";
-  return isNumber && !time && !property && !isFieldbus(attribute) && !["state", "direction"].includes(summary);
+  return isNumber && !time && !property && !isFieldbus(attribute) && !isMissingCount(attribute) && !["state", "direction"].includes(summary);
 }
 
 /** All that a twin has for an attribute. @param {Twin} twin @param {{name: string}} attribute */
@@ -65,9 +66,12 @@ function staleAfterS({ twin, kind }, { intervalS }) {
 /** The age of an attribute's reading, `Infinity` if it is not known, and whether a newer one is overdue. @param {Shown} shown @param {Attribute} attribute */
 export function ageOf(shown, attribute) {
   const { twin, device } = shown;
-  const ms = ageMs(valuesOf(twin, attribute).reported?.observeTime, device);
+  const { reported } = valuesOf(twin, attribute);
+  const ms = ageMs(reported?.observeTime, device);
   const delayAllowanceS = twin.reporting?.delayAllowanceS ?? 0;
-  const isOverdue = ms > (staleAfterS(shown, attribute) + delayAllowanceS) * 1000;
+  // Only nodes know how late the inputs of a formula may be.
+  const isCurrentResult = Boolean(attribute.formula) && reported?.quality === "QUALITY_GOOD";
+  const isOverdue = !isCurrentResult && ms > (staleAfterS(shown, attribute) + delayAllowanceS) * 1000;
   // A connector reports the state of its connection only when it changes, so that state is current only while the connector is there.
   const lacksConnector = isFieldbus(attribute) && !twin.connectivity?.connected;
   return { ms, isOld: ms !== Infinity && (isOverdue || lacksConnector) };

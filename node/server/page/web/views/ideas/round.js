@@ -103,7 +103,8 @@ export function RoundDetails({ round, town }) {
   const { status, texts } = round;
   const isFixed = round.ballot.length > 0;
   const isActive = ["planned", "open"].includes(status);
-  const isEditable = isActive && may("edit-records", round.record);
+  const mayRun = may("edit-records", round.record) && may("read-personal", round.record);
+  const isEditable = isActive && mayRun;
   const countableUntil = round.content.twin.recordState?.countableUntilTime;
   const count = () => round.content.set({ status: { text: "closed" } }).then(town.again);
   const portal = session.value?.portal;
@@ -121,7 +122,7 @@ export function RoundDetails({ round, town }) {
     ${portal && isFixed && status !== "cancelled" && html`<a href=${`${portal}/vote/${round.id}`} target="_blank" rel="noreferrer">${t("ideas-on-portal")}</a>`}
     ${isEditable && html`<${Actions} round=${round} town=${town} />`}
     ${countableUntil && html`<p class="quiet">${t("ideas-countable-until", { time: shortMoment(Date.parse(countableUntil)) })}</p>`}
-    ${countableUntil && may("edit-records", round.record) && html`<div class="report-actions"><${Confirmed} action=${t("ideas-count-cancelled-action")} question=${t("ideas-count-cancelled-question")} consequence=${t("ideas-count-cancelled-consequence")} work=${count} /></div>`}
+    ${countableUntil && mayRun && html`<div class="report-actions"><${Confirmed} action=${t("ideas-count-cancelled-action")} question=${t("ideas-count-cancelled-question")} consequence=${t("ideas-count-cancelled-consequence")} work=${count} /></div>`}
     <h2>${labelOf(ROUND, "ballot")}</h2>
     ${isActive && !isFixed ? html`<${Draft} round=${round} town=${town} />` : html`<${Ballot} round=${round} />`}
     ${isEditable && html`<${Codes} name=${round.name} />`}

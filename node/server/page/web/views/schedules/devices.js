@@ -39,6 +39,12 @@ export function labelsOf(entries) {
   return Object.fromEntries(entries.flatMap(({ value = {} }) => Object.entries(value)));
 }
 
+/** The labels of the devices of `kind` are suggested. @param {{kind: string}} props The others are `entries`, `errorsAt` and `onChange` of `Entries`. */
+export function LabelFields({ kind, ...props }) {
+  const additions = [{ title: t("schedules-add-label"), make: () => entryOf(LabelEditor) }];
+  return html`<${Entries} field="labels" label=${t("schedules-labels")} shared=${{ kind }} additions=${additions} ...${props} />`;
+}
+
 /** @param {import("./draft.js").SectionProps} props */
 export function DeviceFields({ draft, write, errorsAt }) {
   const { kind, district, choice, devices, labels } = draft;
@@ -58,7 +64,7 @@ export function DeviceFields({ draft, write, errorsAt }) {
     ${kind && html`
       <${Segmented} label=${t("view-devices")} choices=${titled("schedules-choice", ["named", "all"])} chosen=${choice} onChoose=${(/** @type {any} */ id) => write({ choice: id })} />
       <div>${choice === "named" ? picker : districtField}${errorsAt("devices")}</div>
-      ${(choice === "all" || labels.length > 0) && html`<${Entries} field="labels" label=${t("schedules-labels")} entries=${labels} errorsAt=${errorsAt} shared=${{ kind }}
-        onChange=${(/** @type {typeof labels} */ changed) => write({ labels: changed })} additions=${[{ title: t("schedules-add-label"), make: () => entryOf(LabelEditor) }]} />`}
+      ${(choice === "all" || labels.length > 0) && html`<${LabelFields} kind=${kind} entries=${labels} errorsAt=${errorsAt}
+        onChange=${(/** @type {typeof labels} */ changed) => write({ labels: changed })} />`}
       ${choice === "all" && html`<p class="small quiet">${t("schedules-all-hint")}</p>`}`}`;
 }

@@ -51,8 +51,8 @@ function errorsOf(draft, preview, isTried) {
   return errors;
 }
 
-/** Enter in a field would put a half-made schedule into force, and Escape would leave the form. @param {KeyboardEvent} event */
-function guardKeys(event) {
+/** Enter in a field would put a half-made draft into force, and Escape would leave the form. @param {KeyboardEvent} event */
+export function guardKeys(event) {
   if (event.key === "Enter" && event.target instanceof HTMLInputElement) event.preventDefault();
   if (event.key === "Escape") event.stopPropagation();
 }
@@ -125,7 +125,7 @@ function Form({ initial, heading, notice }) {
   return html`<section class="page">
     <${Heading}>${heading}<//>
     ${notice && html`<p class="notice warning" role="alert">${notice}</p>`}
-    <form class="schedule-form" ref=${element} novalidate onSubmit=${submit} onKeyDown=${guardKeys} onClick=${openApart}>
+    <form class="previewed-form schedule-form" ref=${element} novalidate onSubmit=${submit} onKeyDown=${guardKeys} onClick=${openApart}>
       <div class="card stacked">
         <div>
           <label class="field">${t("name")} <input autocomplete="off" placeholder=${t("schedules-title-hint")} value=${draft.title}

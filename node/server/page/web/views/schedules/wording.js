@@ -139,6 +139,7 @@ export function Conditions({ preview: { conditions, schedule } }) {
   const sensors = useDevices(conditions?.map(({ sensor }) => sensor) ?? []);
   if (!conditions) return schedule.when?.map((text) => html`<p><code>${text}</code></p>`);
   return conditions.map((condition) => {
+    if (condition.text) return html`<p><code>${condition.text}</code></p>`;
     const device = sensors.get(condition.sensor);
     return html`<div><${TwinLink} name=${condition.sensor} device=${device} /><p>${device !== undefined && conditionText(condition, device?.kind ?? "")}</p></div>`;
   });

@@ -124,6 +124,17 @@ fn the_calls_of_an_import_of_readings_have_the_same_text() {
 }
 
 #[test]
+fn a_delivery_names_each_of_its_twins_although_most_readings_are_not_decoded() {
+    let readings = ["lamp-1", "lamp-1", "lamp-2", "lamp-1"].map(|device| json!({ "device": device }));
+    let call = json!({"parent": "districts/harbour", "readings": readings, "sharedReadings": [{"device": "lamp-3"}]});
+    let whole = request("ExtendImport", call);
+    let thinned = decode_for_summary(whole.descriptor(), &whole.encode_to_vec()).unwrap();
+    let describe = |request| Summary::of(request, &Catalog::built_in(), [&Policy::default(); 2]);
+    assert_eq!(describe(&thinned), describe(&whole));
+    assert!(thinned.encoded_len() < whole.encoded_len());
+}
+
+#[test]
 fn an_import_names_its_twins_and_a_mistaken_token_is_left_out() {
     let import = json!({"parent": "districts/harbour", "readings": [{"device": "lamp-1"}]});
     assert!(described("ImportReadings", import, &Policy::default()).0.contains(&LAMP.to_owned()));

@@ -8,7 +8,7 @@ use futures::stream::BoxStream;
 use kvarter_access::Permission;
 use kvarter_actors::erasures::NamePeriod;
 use kvarter_actors::message::{self, DeviceLife};
-use kvarter_actors::{Bearers, City};
+use kvarter_actors::{Bearers, City, may_read_result};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::{DeviceId, DeviceName, district_of_short};
@@ -56,6 +56,16 @@ impl Caller {
         let mut lives = self.readable(lives).await?;
         lives.retain(|life| life.retired_us() >= Some(page.since_us));
         Ok((lives, next))
+    }
+
+    /// Returns the retired and the moving devices of `shard` that pass `filter`. This checks no rights.
+    pub(crate) async fn absent_lives(
+        &self,
+        shard: ShardId,
+        filter: message::AddressFilter,
+    ) -> Result<Vec<DeviceLife>, Status> {
+        let found = self.node.city.absent_lives(shard, filter, &own_context()).await;
+        self.completed(found.map_err(|failure| status::of_failure(&failure))?).await
     }
 
     /// Returns the bearers of those `names` that a device has left or moved to, for a request that changes history. This
@@ -171,7 +181,8 @@ impl Caller {
         series: Vec<Past>,
     ) -> BoxStream<'static, Result<TwinHistory, Status>> {
         let query = HistoryQuery { is_only_for_current: !self.reads_whole_city(), ..query };
-        self.node.history.read_many(&self.node.city, shard, query, series)
+        let may_read = |catalog: &_, attribute: &_, name: &_| may_read_result(self.rights(), catalog, attribute, name);
+        self.formula_source().read_many(shard, query, series, may_read)
     }
 
     /// Returns each name of a device, with the times at which rows without an id belong to it. This checks no rights.

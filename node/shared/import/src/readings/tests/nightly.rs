@@ -5,12 +5,12 @@ use super::*;
 
 const METERS: usize = 200;
 
-fn meters(count: usize) -> Devices {
-    let mut devices = Devices::new(kvarter_records::translation::test_harness::kinds(), None);
+fn meters(count: usize) -> Town {
+    let mut devices = Town::new();
     for meter in 0..count {
         let name = format!("districts/town/devices/m{meter}");
         let device = Some(Device { name, kind: "heat_meter".to_owned(), ..Device::default() });
-        devices.add(&Twin { device, device_id: format!("dev_{:016x}", meter + 1), ..Twin::default() }).unwrap();
+        devices.add(Twin { device, device_id: format!("dev_{:016x}", meter + 1), ..Twin::default() });
     }
     devices
 }

@@ -19,7 +19,8 @@ fn now() -> jiff::ZonedDateTime {
 }
 
 fn recorded(files: &[(&str, &str)], options: &ReadingsOptions) -> anyhow::Result<Recording> {
-    Recording::read(open(files, options), &devices(), &now())
+    let files = open(files, options);
+    devices().read(|devices| Recording::read(&files, devices, &now()))
 }
 
 fn numbers(recording: &Recording) -> Vec<f64> {

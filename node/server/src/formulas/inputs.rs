@@ -1,0 +1,311 @@
+//! Reads the history of a formula's inputs, and computes results from it in slices of time.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::ops::Range;
+
+use futures::TryStreamExt as _;
+use kvarter_actors::formula::{is_kept_series, text_code};
+use kvarter_actors::message::DeviceLife;
+use kvarter_api::v1::{HistoryPoint, TwinHistory, value};
+use kvarter_conventions::counter::Mark;
+use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::{DAY_US, HOUR_US, SECOND_US};
+use kvarter_formulas::{DeviceIndex, Evaluation, Hours, Inputs, KeptHours, Need, ResultQuality, Sample, Series};
+use tonic::Status;
+
+use super::FormulaSource;
+use crate::api::call_context::own_context;
+use crate::api::{microseconds, route, status};
+use crate::history::{HistoryQuery, Past};
+
+/// A slice is sized to read about this many samples. They take 10 MB, and block their thread for some milliseconds.
+const SLICE_SAMPLES: usize = 400_000;
+/// The most by which a slice is longer than the previous one. One after an empty slice is at most this many times as long as
+/// the first, since readings may begin within it.
+const GROWTH_MAX: usize = 8;
+/// A query has at most 10,000 periods, and windows reach back by up to 744 more hours.
+const SLICE_MAX_US: i64 = 9_000 * HOUR_US;
+/// The first slice assumes that each input has a reading this often.
+const INTERVAL_GUESS_US: i64 = 60 * SECOND_US;
+
+/// Computes the results of some devices for a span, one slice after the other.
+pub(crate) struct Slices<'a> {
+    source: &'a FormulaSource,
+    evaluation: &'a Evaluation,
+    subjects: &'a [DeviceIndex],
+    rest: Range<i64>,
+    length_us: Option<i64>,
+    is_linearizable: bool,
+    /// What the histories of the inputs say beside their points.
+    pub(crate) remarks: TwinHistory,
+}
+
+impl FormulaSource {
+    pub(crate) fn slices<'a>(
+        &'a self,
+        evaluation: &'a Evaluation,
+        subjects: &'a [DeviceIndex],
+        span: Range<i64>,
+        is_linearizable: bool,
+    ) -> Slices<'a> {
+        Slices {
+            source: self,
+            evaluation,
+            subjects,
+            rest: span,
+            length_us: None,
+            is_linearizable,
+            remarks: TwinHistory::default(),
+        }
+    }
+
+    /// The begin of the town's hour that includes `time_us`.
+    pub(super) fn hour_begin_us(&self, time_us: i64) -> i64 {
+        time_us - (time_us - self.hour_offset_us()).rem_euclid(HOUR_US)
+    }
+
+    /// How long after those of UTC the town's hours begin.
+    fn hour_offset_us(&self) -> i64 {
+        let now = jiff::Timestamp::from_microsecond(self.now_us()).unwrap_or_default();
+        -i64::from(self.city.time_zone().to_offset(now).seconds()) * SECOND_US
+    }
+
+    /// The results of each of `subjects` for a short `span`, without the sample from before it.
+    pub(crate) async fn results(
+        &self,
+        evaluation: &Evaluation,
+        subjects: &[DeviceIndex],
+        span: Range<i64>,
+    ) -> Result<Vec<Series>, Status> {
+        let mut all = vec![Series::new(); subjects.len()];
+        let mut slices = self.slices(evaluation, subjects, span, true);
+        while let Some((slice, results)) = slices.next().await? {
+            for (all, results) in all.iter_mut().zip(results) {
+                all.extend(results.into_iter().filter(|sample| slice.contains(&sample.time_us)));
+            }
+        }
+        Ok(all)
+    }
+}
+
+impl Slices<'_> {
+    /// The next slice, and the results of each subject for it.
+    pub(crate) async fn next(&mut self) -> Result<Option<(Range<i64>, Vec<Series>)>, Status> {
+        Ok(self.next_inputs().await?.map(|(slice, inputs)| (slice, self.evaluation.past(self.subjects, &inputs))))
+    }
+
+    /// The next slice with its inputs. Slices last whole hours, except for the last.
+    pub(super) async fn next_inputs(&mut self) -> Result<Option<(Range<i64>, Inputs)>, Status> {
+        if self.rest.is_empty() {
+            return Ok(None);
+        }
+        let first_hour = || self.inputs_for(self.rest.start..self.rest.end.min(self.rest.start + HOUR_US));
+        let length_us = self.length_us.unwrap_or_else(|| guessed_length_us(&first_hour())).clamp(HOUR_US, SLICE_MAX_US);
+        let slice = self.rest.start..self.rest.end.min(self.rest.start + length_us - length_us % HOUR_US);
+        let mut inputs = self.inputs_for(slice.clone());
+        self.fill(&mut inputs).await?;
+        self.fill_kept(&mut inputs).await?;
+        let count: usize = inputs.series.values().map(Vec::len).sum();
+        // Each input takes a sample for each hour of use, also where it has none.
+        let hours = usize::try_from(length_us / HOUR_US).unwrap_or(1);
+        let growth = (SLICE_SAMPLES / count.max(inputs.series.len() * hours).max(1)).min(GROWTH_MAX);
+        let length_us = if growth == 0 { length_us / 2 } else { length_us * growth as i64 };
+        self.length_us =
+            Some(if count == 0 { length_us.min(guessed_length_us(&inputs) * GROWTH_MAX as i64) } else { length_us });
+        // History has nothing before its first time, so a query since the beginning need not go through the years.
+        let first_us = self.remarks.first_time.map_or(slice.end, |first| microseconds(first) - DAY_US);
+        self.rest.start = if count == 0 { slice.end.max(self.source.hour_begin_us(first_us)) } else { slice.end };
+        tokio::task::yield_now().await;
+        Ok(Some((slice, inputs)))
+    }
+
+    fn inputs_for(&self, slice: Range<i64>) -> Inputs {
+        self.evaluation.inputs_for(self.subjects, slice, self.source.hour_offset_us(), self.source.now_us())
+    }
+
+    async fn fill(&mut self, inputs: &mut Inputs) -> Result<(), Status> {
+        let Inputs { series, erased, expired_until_us, hours, span, .. } = inputs;
+        let trusts_standstill = self.evaluation.formula().is_alarm();
+        for (is_use, query) in [(false, raw_query(span)), (true, hourly_query(*hours))] {
+            let is_wanted = |need: &Need| need.is_use == is_use && (!is_use || hours.count > 0);
+            let (needs, mut series): (Vec<_>, Vec<_>) = series.iter_mut().filter(|(need, _)| is_wanted(need)).unzip();
+            let wanted: Vec<_> = needs.iter().map(|need| (need.device, need.attribute.as_str())).collect();
+            let mut remarks = std::mem::take(&mut self.remarks);
+            let take = |index: usize, page: TwinHistory| {
+                if is_use {
+                    series[index].extend(hourly_use(&page, *hours, trusts_standstill));
+                } else {
+                    series[index]
+                        .extend(page.points.iter().filter_map(|point| reading(point, needs[index].is_boolean)));
+                }
+                let spans = page
+                    .erased_spans
+                    .iter()
+                    .filter_map(|it| Some(microseconds(it.begin_time?)..microseconds(it.end_time?)));
+                if !page.erased_spans.is_empty() {
+                    erased.insert(needs[index].device, spans.collect());
+                }
+                *expired_until_us = lost_until_us(&page).max(*expired_until_us);
+                add_remarks(&mut remarks, page, is_use);
+            };
+            self.read(&wanted, query, take).await?;
+            self.remarks = remarks;
+        }
+        inputs.only_days_until_us = self.remarks.sums_until_time.map(microseconds);
+        Ok(())
+    }
+
+    async fn fill_kept(&mut self, inputs: &mut Inputs) -> Result<(), Status> {
+        let Inputs { kept, expired_until_us, span, .. } = inputs;
+        let query = HistoryQuery { with_previous: false, ..raw_query(&KeptHours::rows_for(span)) };
+        let (wanted, mut kept): (Vec<_>, Vec<_>) =
+            kept.iter_mut().map(|((device, series), kept)| ((*device, series.as_str()), kept)).unzip();
+        let mut remarks = std::mem::take(&mut self.remarks);
+        let take = |index: usize, page: TwinHistory| {
+            let rows = page.points.iter().filter_map(|it| Some((microseconds(it.time?), it.value.as_ref()?.text()?)));
+            kept[index].add_rows(rows);
+            *expired_until_us = lost_until_us(&page).max(*expired_until_us);
+            // Its summaries are by the hour, although history keeps them like daily sums.
+            add_remarks(
+                &mut remarks,
+                TwinHistory { sums_until_time: None, hours_until_time: page.expired_until_time, ..page },
+                true,
+            );
+        };
+        self.read(&wanted, query, take).await?;
+        self.remarks = remarks;
+        Ok(())
+    }
+
+    /// Passes each page of the answers to `query` to `take`, with the index of its device and attribute in `wanted`.
+    async fn read(
+        &self,
+        wanted: &[(DeviceIndex, &str)],
+        query: HistoryQuery,
+        mut take: impl FnMut(usize, TwinHistory),
+    ) -> Result<(), Status> {
+        if wanted.is_empty() {
+            return Ok(());
+        }
+        let FormulaSource { city, history } = self.source;
+        let query = HistoryQuery { is_linearizable: self.is_linearizable, ..query };
+        let life = |device: DeviceIndex| -> &DeviceLife { &self.evaluation.directory().device(device).life };
+        let names = wanted.iter().flat_map(|(device, _)| &life(*device).names).map(|period| period.name.clone());
+        let bearers = city.bearers_of_changed_names(names.collect::<BTreeSet<_>>(), None, own_context()).await;
+        let bearers = bearers.map_err(|failure| status::of_failure(&failure))?;
+        let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+        for (index, (device, attribute)) in wanted.iter().enumerate() {
+            let past = if is_kept_series(attribute) {
+                Past::of(
+                    &DeviceLife { id: KeptHours::row_id(life(*device).id), ..life(*device).clone() },
+                    &BTreeMap::new(),
+                )
+            } else {
+                Past::of(life(*device), &bearers)
+            };
+            let past = past.of_attribute(attribute);
+            let district = district_of_short(&past.last().device);
+            let shard = match city.shard_of(district) {
+                Some(shard) => shard,
+                None => route::shard_of(city, district).await?,
+            };
+            by_shard.entry(shard).or_default().push((past, index));
+        }
+        for (shard, mut pasts) in by_shard {
+            pasts.sort_by(|(one, _), (other, _)| one.last().cmp(other.last()));
+            let mut pages =
+                history.read_many(city, shard, query.clone(), pasts.iter().map(|(past, _)| past.clone()).collect());
+            for (past, index) in pasts {
+                let mut next = pages.try_next().await?;
+                while let Some(page) = next.take() {
+                    if let Some(from_us) = page.next_time.map(microseconds) {
+                        let query = HistoryQuery { from_us, with_previous: false, ..query.clone() };
+                        next = history.read_many(city, shard, query, vec![past.clone()]).try_next().await?;
+                    }
+                    take(index, page);
+                }
+            }
+        }
+        Ok(())
+    }
+}
+
+/// The length of a slice for the needs of `inputs`, before it is known how often they have readings.
+fn guessed_length_us(inputs: &Inputs) -> i64 {
+    let per_hour: i64 =
+        inputs.series.keys().map(|need| if need.is_use { 1 } else { HOUR_US / INTERVAL_GUESS_US }).sum();
+    (SLICE_SAMPLES as i64 / per_hour.max(1)).max(1) * HOUR_US
+}
+
+/// The time up to which the history behind `page` may have lost readings other than by an erasure.
+fn lost_until_us(page: &TwinHistory) -> Option<i64> {
+    if page.warnings.is_empty() { page.expired_until_time.map(microseconds) } else { Some(i64::MAX) }
+}
+
+fn raw_query(span: &Range<i64>) -> HistoryQuery {
+    HistoryQuery {
+        from_us: span.start,
+        until_us: span.end,
+        is_raw: true,
+        with_previous: true,
+        ..HistoryQuery::default()
+    }
+}
+
+fn hourly_query(hours: Hours) -> HistoryQuery {
+    let borders_us: Vec<i64> = hours.borders_us().collect();
+    HistoryQuery { from_us: hours.begin_us, until_us: borders_us[hours.count], borders_us, ..HistoryQuery::default() }
+}
+
+fn reading(point: &HistoryPoint, is_boolean: bool) -> Option<Sample> {
+    let number = match point.value.as_ref()?.kind.as_ref()? {
+        value::Kind::Text(text) if is_boolean => (text == "true").into(),
+        value::Kind::Text(text) => text_code(text),
+        _ => point.value.as_ref()?.number()?,
+    };
+    let quality = if point.uncertain || point.out_of_range { ResultQuality::Uncertain } else { ResultQuality::Good };
+    Some(Sample::reading(microseconds(point.time?), number, quality))
+}
+
+/// The hours of `page` whose whole use is known. A counter that has stopped abruptly is stuck or unused. That is zero use
+/// for an alarm, which `trusts_standstill`, and uncertain for other formulas.
+fn hourly_use(page: &TwinHistory, hours: Hours, trusts_standstill: bool) -> impl Iterator<Item = Sample> {
+    let has_existed = page.initial.is_some() || !page.erased_spans.is_empty();
+    let earlier = has_existed.then(|| Sample::without_value(hours.begin_us, ResultQuality::Missing));
+    let of_hour = move |point: &HistoryPoint| {
+        let (begin_us, end_us) = (microseconds(point.begin_time?), microseconds(point.end_time?));
+        let quality_of = |name: &String| match Mark::ALL.into_iter().find(|mark| mark.name() == name) {
+            Some(Mark::Estimated) => ResultQuality::Estimated,
+            Some(Mark::Still) if trusts_standstill => ResultQuality::Good,
+            Some(Mark::Still | Mark::Reset) => ResultQuality::Uncertain,
+            Some(mark) if mark.is_complete() => ResultQuality::Good,
+            _ => ResultQuality::Missing,
+        };
+        let quality = point.marks.iter().map(quality_of).max().unwrap_or_default();
+        let is_still = point.marks.iter().any(|name| name == Mark::Still.name());
+        let amount = point.increase.or(is_still.then_some(0.0));
+        let is_known = quality != ResultQuality::Missing && end_us - begin_us == HOUR_US;
+        is_known.then_some(Sample::reading(end_us, amount?, quality))
+    };
+    earlier.into_iter().chain(page.points.iter().filter_map(of_hour))
+}
+
+/// Notes in `remarks` which times may lack inputs.
+fn add_remarks(remarks: &mut TwinHistory, page: TwinHistory, is_use: bool) {
+    let latest = |known: &mut Option<prost_types::Timestamp>, time| {
+        *known = known.iter().copied().chain(time).max_by_key(|time| microseconds(*time));
+    };
+    latest(&mut remarks.expired_until_time, page.expired_until_time);
+    latest(&mut remarks.cut_until_time, page.cut_until_time);
+    latest(&mut remarks.hours_until_time, page.hours_until_time);
+    latest(&mut remarks.sums_until_time, page.sums_until_time);
+    remarks.first_time = remarks.first_time.into_iter().chain(page.first_time).min_by_key(|time| microseconds(*time));
+    remarks.retention_days = remarks.retention_days.max(page.retention_days);
+    let is_inexact = !is_use && !page.summarised_spans.is_empty();
+    let inexact = is_inexact.then(|| "results are not exact where only summaries of their inputs remain".to_owned());
+    for warning in page.warnings.into_iter().chain(inexact) {
+        if !remarks.warnings.contains(&warning) {
+            remarks.warnings.push(warning);
+        }
+    }
+}

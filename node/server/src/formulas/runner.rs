@@ -1,0 +1,306 @@
+//! Runs the [`Follower`] of one formula: follows the feeds of all shards, and stores the results that have changed.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::StreamExt as _;
+use futures::future::join_all;
+use futures::stream::{self, BoxStream, SelectAll};
+use kvarter_actors::formula::{Formula, Input};
+use kvarter_actors::message::{self, Failure, FailureReason};
+use kvarter_actors::{Catalog, FeedEntry, FormulaDocument, ValueRef, is_trusted_by_schedules};
+use kvarter_cluster::{LogIndex, ShardId};
+use kvarter_control::Time;
+use kvarter_conventions::district_of_short;
+use kvarter_conventions::time::{DAY_US, HOUR, SECOND_US};
+use kvarter_formulas::{DeviceIndex, Follower, Job, KeptHours, Outbox, Parcel, PastChange};
+use tokio::sync::watch;
+use tokio::time::{Instant, sleep, timeout_at};
+use tonic::Status;
+
+use super::progress::FormulaProgress;
+use super::{FormulaSource, Subjects, named_device};
+use crate::api::call_context::{DEADLINE_DEFAULT, own_context};
+use crate::api::{ask, route, status};
+
+/// The pause after a turn is this many times as long as the turn, within the next two limits, so that a large formula leaves
+/// the processor to readings. The shortest lets a result follow its input within a second.
+const PAUSE_FACTOR: u32 = 4;
+const PAUSE_MIN: Duration = Duration::from_millis(600);
+const PAUSE_MAX: Duration = Duration::from_secs(30);
+/// Feeds are read only for this long before each turn, since waking up for every entry would cost more than the results.
+const LISTENING: Duration = Duration::from_millis(20);
+/// The jobs that read history together.
+const BATCH_JOBS: usize = 512;
+/// A row of summaries has up to 4 kB.
+const ROWS_PER_REQUEST: usize = 200;
+/// How often the inputs of the results that steer are checked as a schedule would check them.
+const TRUST_INTERVAL: Duration = Duration::from_secs(5);
+
+type Entries = (ShardId, Result<Vec<FeedEntry>, Failure>);
+
+struct Runner<'a> {
+    source: &'a FormulaSource,
+    follower: Follower,
+    documents_version: u64,
+    positions: BTreeMap<u32, u64>,
+    /// Whether twins have been read since the document was last compared with them.
+    has_other_devices: bool,
+    trust_checked: Option<Instant>,
+}
+
+impl FormulaSource {
+    /// Continues from `progress`, and updates it. Returns after an hour, since the intervals that shards learn of their
+    /// devices are in no feed, and when the cluster has another shard.
+    pub(super) async fn follow(
+        &self,
+        formula: Arc<Formula>,
+        catalog: Arc<Catalog>,
+        progress: &watch::Sender<FormulaProgress>,
+    ) -> Result<(), Status> {
+        let began = Instant::now();
+        // The first turn keeps all hours that are over, but a later one only those of devices with new results.
+        let kept_until_us = self.hour_begin_us(self.now_us());
+        let before = progress.borrow().clone();
+        let shards = route::shards(&self.city);
+        let mut positions = BTreeMap::new();
+        let mut has_lost_entries = false;
+        for shard in &shards {
+            let bounds = self.city.feed_bounds(*shard, DEADLINE_DEFAULT).await.map_err(|it| status::of_failure(&it))?;
+            let position = before.positions.get(&shard.0).copied().unwrap_or(u64::MAX).min(bounds.applied.0);
+            has_lost_entries |= position + 1 < bounds.first.0;
+            positions.insert(shard.0, position.max(bounds.first.0.saturating_sub(1)));
+        }
+        let mut feeds: SelectAll<_> =
+            positions.iter().map(|(shard, after)| self.entries(ShardId(*shard), *after)).collect();
+        let (revision, documents_version) = (formula.document.revision, catalog.documents_version());
+        let past = match before.revision {
+            0 if !formula.document.is_edited => PastChange::New,
+            known if known == revision && !has_lost_entries => PastChange::KnownUntil(before.kept_until_us),
+            _ => PastChange::Revised,
+        };
+        let follower = Follower::new(self.load(formula, catalog, Subjects::All).await?, past);
+        let mut runner = Runner {
+            source: self,
+            follower,
+            documents_version,
+            positions,
+            has_other_devices: true,
+            trust_checked: None,
+        };
+        while began.elapsed() < HOUR && route::shards(&self.city) == shards {
+            let turn = Instant::now();
+            match runner.turn().await {
+                Ok(()) if runner.follower.has_backlog() => {}
+                Ok(()) => {
+                    progress.send_replace(FormulaProgress {
+                        revision,
+                        positions: runner.positions.clone(),
+                        kept_until_us,
+                    });
+                }
+                Err(error) => tracing::info!(formula = runner.name(), error = error.message(), "a formula has to wait"),
+            }
+            sleep((turn.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+            runner.listen(&mut feeds).await?;
+        }
+        Ok(())
+    }
+
+    /// Waits while a shard is unavailable, so that the devices of other shards go on getting results.
+    fn entries(&self, shard: ShardId, after: u64) -> BoxStream<'static, Entries> {
+        let entries = stream::unfold(self.city.feed(shard, LogIndex(after)), move |mut feed| async move {
+            loop {
+                match feed.next().await {
+                    Err(failure) if failure.reason() == FailureReason::NotLeader => sleep(PAUSE_MIN).await,
+                    entries => return Some(((shard, entries), feed)),
+                }
+            }
+        });
+        entries.boxed()
+    }
+}
+
+impl Runner<'_> {
+    fn name(&self) -> &str {
+        self.follower.evaluation().formula().name()
+    }
+
+    /// Passes on the entries that have come during the pause. A long backlog takes several turns.
+    async fn listen(&mut self, feeds: &mut SelectAll<BoxStream<'static, Entries>>) -> Result<(), Status> {
+        let (began, began_us) = (Instant::now(), self.source.now_us());
+        let mut deadline = began + LISTENING;
+        while Instant::now() < deadline
+            && let Ok(Some((shard, entries))) = timeout_at(deadline, feeds.next()).await
+        {
+            let entries = entries.map_err(|failure| status::of_failure(&failure))?;
+            for entry in &entries {
+                self.follower.on_entry(shard.0, &entry.facts);
+                self.positions.insert(shard.0, entry.index.0);
+            }
+            if entries.last().is_some_and(|last| last.facts.time_us < began_us) {
+                deadline = (Instant::now() + LISTENING).min(began + PAUSE_MIN);
+            }
+        }
+        Ok(())
+    }
+
+    /// Does as much as the shards allow, and returns the last error. What has failed is repeated in the next turn.
+    async fn turn(&mut self) -> Result<(), Status> {
+        let mut outcome = Ok(());
+        for (shard, names) in self.follower.outdated_names() {
+            self.has_other_devices = true;
+            match self.source.read(ShardId(shard), &names).await {
+                Ok(twins) => self.follower.renew(shard, twins),
+                Err(error) => outcome = Err(error),
+            }
+        }
+        if std::mem::take(&mut self.has_other_devices) {
+            self.renew_document().await.inspect_err(|_| self.has_other_devices = true)?;
+        }
+        let now_us = self.source.now_us();
+        if self.trust_checked.is_none_or(|checked| checked.elapsed() >= TRUST_INTERVAL) {
+            self.trust_checked = Some(Instant::now());
+            let distrusted = self.distrusted_subjects(now_us).await;
+            self.follower.distrust(distrusted);
+        }
+        let mut outbox = Outbox::default();
+        let mut jobs = self.follower.take_jobs(now_us);
+        if let Err(error) = self.keep_summaries(&jobs, now_us).await {
+            jobs.extract_if(.., |job| job.keeps_from_us.is_some()).for_each(|job| self.follower.postpone(&job));
+            outcome = Err(error);
+        }
+        let (mut of_history, of_twins): (Vec<Job>, Vec<Job>) = jobs.into_iter().partition(|job| job.span.is_some());
+        of_twins.iter().for_each(|job| self.follower.complete(job, &[], now_us, &mut outbox));
+        // Jobs with similar spans read history together.
+        let day = |job: &Job| job.span.as_ref().map(|span| (span.start / DAY_US, span.end / DAY_US));
+        of_history.sort_by_key(day);
+        for jobs in of_history.chunk_by(|one, next| day(one) == day(next)).flat_map(|jobs| jobs.chunks(BATCH_JOBS)) {
+            if let Err(error) = self.complete_from_history(jobs, now_us, &mut outbox).await {
+                jobs.iter().for_each(|job| self.follower.postpone(job));
+                outcome = Err(error);
+            }
+        }
+        self.send(outbox).await.and(outcome)
+    }
+
+    /// The devices on whose results a schedule acts, although it would not trust one of their inputs, or cannot read it.
+    async fn distrusted_subjects(&self, now_us: i64) -> BTreeSet<DeviceIndex> {
+        let evaluation = self.follower.evaluation();
+        let directory = evaluation.directory();
+        let catalog = self.source.city.catalog().borrow().clone();
+        let mut distrusted = BTreeSet::new();
+        for subject in self.follower.steering_subjects() {
+            let inputs = evaluation.inputs(subject);
+            let names = inputs.iter().map(|(device, _)| directory.device(*device).name().to_owned());
+            let mut twins = BTreeMap::new();
+            for (shard, names) in self.source.city.names_by_shard(names.collect::<BTreeSet<_>>()) {
+                let read = self.source.read(shard, &names).await.unwrap_or_default();
+                twins.extend(read.into_iter().map(|twin| (twin.id, twin)));
+            }
+            let is_trusted = |(device, input): &(DeviceIndex, &Input)| {
+                let found = twins.get(&directory.device(*device).life.id).zip(catalog.kind(&input.kind));
+                found.is_some_and(|(twin, kind)| {
+                    is_trusted_by_schedules(twin, kind, input.attribute.number, Time(now_us))
+                })
+            };
+            distrusted.extend((!inputs.iter().all(is_trusted)).then_some(subject));
+        }
+        distrusted
+    }
+
+    /// Stores the summaries of a released total that `jobs` have changed. They must be in history before the change is announced.
+    async fn keep_summaries(&self, jobs: &[Job], now_us: i64) -> Result<(), Status> {
+        let evaluation = self.follower.evaluation();
+        let mut starts: Vec<_> = jobs.iter().filter_map(|job| Some((job.keeps_from_us?, job.subject))).collect();
+        starts.sort_unstable();
+        for batch in starts.chunk_by(|one, next| one.0 / DAY_US == next.0 / DAY_US).flat_map(|it| it.chunks(BATCH_JOBS))
+        {
+            let subjects: Vec<_> = batch.iter().map(|(_, subject)| *subject).collect();
+            let mut slices =
+                self.source.slices(evaluation, &subjects, self.source.hour_begin_us(batch[0].0)..now_us + 1, true);
+            while let Some((_, inputs)) = slices.next_inputs().await? {
+                self.store_rows(evaluation.rows_to_keep(&subjects, inputs)).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn store_rows(&self, rows: Vec<(DeviceIndex, i64, String)>) -> Result<(), Status> {
+        let directory = self.follower.evaluation().directory();
+        let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+        for (subject, observed_us, text) in rows {
+            let device = directory.device(subject);
+            let shard = route::shard_of(&self.source.city, district_of_short(device.name())).await?;
+            by_shard.entry(shard).or_default().push(message::EarlierReading {
+                name: device.name().to_owned(),
+                id: KeptHours::row_id(device.life.id),
+                attribute: directory.formula().document.kept_series(),
+                observed_us,
+                value: Some(ValueRef::Text(&text).to_message()),
+                ..Default::default()
+            });
+        }
+        for (shard, rows) in by_shard {
+            for kept in rows.chunks(ROWS_PER_REQUEST).map(<[_]>::to_vec) {
+                let request =
+                    message::StoreResults { kept, documents_version: self.documents_version, ..Default::default() };
+                ask::ask(&self.source.city, shard, request, own_context()).await?;
+            }
+        }
+        Ok(())
+    }
+
+    async fn complete_from_history(&mut self, jobs: &[Job], now_us: i64, outbox: &mut Outbox) -> Result<(), Status> {
+        let spans = jobs.iter().filter_map(|job| job.span.clone());
+        let span = spans.reduce(|all, span| all.start.min(span.start)..all.end.max(span.end)).unwrap_or_default();
+        let subjects: Vec<_> = jobs.iter().map(|job| job.subject).collect();
+        let results = self.source.results(self.follower.evaluation(), &subjects, span).await?;
+        for (job, mut results) in jobs.iter().zip(results) {
+            results.retain(|sample| job.span.as_ref().is_some_and(|span| span.contains(&sample.time_us)));
+            self.follower.complete(job, &results, now_us, outbox);
+        }
+        Ok(())
+    }
+
+    async fn send(&mut self, outbox: Outbox) -> Result<(), Status> {
+        let (city, documents_version) = (&self.source.city, self.documents_version);
+        let send = |(shard, Parcel { request, results })| async move {
+            let request = message::StoreResults { documents_version, ..request };
+            (ask::ask(city, ShardId(shard), request, own_context()).await, results)
+        };
+        let mut outcome = Ok(());
+        for (answer, results) in
+            join_all(outbox.into_parcels(|district| Some(city.shard_of(district)?.0)).map(send)).await
+        {
+            match answer {
+                Ok(_) => self.follower.on_stored(&results),
+                Err(error) => {
+                    self.follower.on_unsent(&results);
+                    outcome = Err(error);
+                }
+            }
+        }
+        outcome
+    }
+
+    /// Stores the present names of the devices that the formula names, since they decide who may read its results, and
+    /// the delay of its inputs.
+    async fn renew_document(&self) -> Result<(), Status> {
+        let directory = self.follower.evaluation().directory();
+        let own = &directory.formula().document;
+        let delay_s = u32::try_from(directory.source_delay_us() / SECOND_US).unwrap_or(u32::MAX);
+        let mut document = FormulaDocument { delay_s, ..own.clone() };
+        for named in own.named.values().chain(&own.device) {
+            let present = directory.with_id(named.id).map(|index| named_device(&directory.device(index).life));
+            present.iter().filter(|present| *present != named).for_each(|present| document.follow(present));
+        }
+        let catalog = self.source.city.catalog().borrow().clone();
+        if document != *own && catalog.formulas().get(&own.name).is_some_and(|stored| stored.document == *own) {
+            let stored = self.source.store(&[document], catalog.documents_version()).await;
+            stored.map_err(|error| status::of_meta_error(&error))?;
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,146 @@
+//! Runs a task for each formula while this node leads the shard of the district `city`. A task that fails or panics is
+//! started again after a delay, and affects no other.
+
+use std::collections::BTreeMap;
+use std::panic::AssertUnwindSafe;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures::FutureExt as _;
+use kvarter_actors::formula::{Formula, Formulas};
+use kvarter_actors::{CITY, Catalog, FormulaDocument};
+use kvarter_conventions::Backoff;
+use prost::Message as _;
+use tokio::sync::watch;
+use tokio::task::JoinSet;
+use tokio::time::{Instant, sleep, timeout};
+
+use super::FormulaSource;
+use super::progress::{FormulaProgress, Progress};
+use crate::api::route;
+
+/// How soon a change of the leader is noticed.
+const POLL_INTERVAL: Duration = Duration::from_millis(500);
+/// How often the progress is stored. Each time, all nodes read the meta group's documents again.
+const SAVE_INTERVAL: Duration = Duration::from_mins(1);
+const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(200), max: Duration::from_mins(1) };
+
+struct Running {
+    /// `None` while the results of a removed formula are cleared.
+    formula: Option<Arc<Formula>>,
+    progress: watch::Sender<FormulaProgress>,
+    /// Dropping it ends the task.
+    task: JoinSet<()>,
+}
+
+impl FormulaSource {
+    /// Returns when the city has stopped. The future may be dropped at any moment.
+    pub(crate) async fn supervise(self) {
+        tokio::join!(self.run_tasks(), self.renew_users());
+    }
+
+    async fn run_tasks(&self) {
+        let mut catalogs = self.city.catalog();
+        let mut running = BTreeMap::<String, Running>::new();
+        let mut saved = Instant::now();
+        loop {
+            let catalog = catalogs.borrow_and_update().clone();
+            if catalog.formulas().is_empty() {
+                running.clear();
+                if catalogs.changed().await.is_err() {
+                    return;
+                }
+                continue;
+            }
+            if route::led_shard(&self.city, CITY).is_some() {
+                running = self.adjust(running, &catalog).await;
+            } else {
+                running.clear();
+            }
+            if !running.is_empty() && (saved.elapsed() >= SAVE_INTERVAL || self.has_unsaved_release(&running)) {
+                saved = Instant::now();
+                self.save(&running).await;
+            }
+            if let Ok(Err(_stopped)) = timeout(POLL_INTERVAL, catalogs.changed()).await {
+                return;
+            }
+        }
+    }
+
+    /// Starts and ends tasks so that there is one for each formula of `catalog`.
+    async fn adjust(&self, mut before: BTreeMap<String, Running>, catalog: &Arc<Catalog>) -> BTreeMap<String, Running> {
+        let valid = catalog.formulas().valid().map(|formula| (&formula.document, Some(formula)));
+        let wanted: Vec<_> =
+            valid.chain(catalog.formulas().removed().iter().map(|document| (document, None))).collect();
+        let mut running = BTreeMap::new();
+        for (document, formula) in wanted {
+            let key = Formulas::document_key(document);
+            let progress = match before.remove(&key) {
+                Some(known) if known.formula.as_ref() == formula => {
+                    running.insert(key, known);
+                    continue;
+                }
+                Some(mut known) => {
+                    known.task.shutdown().await;
+                    known.progress
+                }
+                None => watch::Sender::new(
+                    Progress::of(&self.city.cluster().meta()).formulas.remove(&key).unwrap_or_default(),
+                ),
+            };
+            let mut task = JoinSet::new();
+            task.spawn(self.clone().keep(document.clone(), formula.cloned(), progress.clone()));
+            running.insert(key, Running { formula: formula.cloned(), progress, task });
+        }
+        running
+    }
+
+    async fn keep(
+        self,
+        document: FormulaDocument,
+        formula: Option<Arc<Formula>>,
+        progress: watch::Sender<FormulaProgress>,
+    ) {
+        let mut failures = 0;
+        loop {
+            let catalog = self.city.catalog().borrow().clone();
+            let began = Instant::now();
+            let work = match &formula {
+                Some(formula) => self.follow(Arc::clone(formula), catalog, &progress).boxed(),
+                None => self.forget(&document, catalog.documents_version()).boxed(),
+            };
+            match AssertUnwindSafe(work).catch_unwind().await {
+                Ok(Ok(())) if formula.is_none() => return,
+                Ok(Ok(())) => {}
+                Ok(Err(error)) => {
+                    tracing::info!(formula = document.name, error = error.message(), "a formula starts again")
+                }
+                Err(_panic) => tracing::error!(formula = document.name, "the code for a formula has panicked"),
+            }
+            failures = if began.elapsed() > RESTART_BACKOFF.max { 1 } else { failures + 1 };
+            sleep(RESTART_BACKOFF.delay(failures, self.city.cluster().ports().random.next_u64())).await;
+        }
+    }
+
+    /// Erasures wait until the progress shows that a total has kept its past.
+    fn has_unsaved_release(&self, running: &BTreeMap<String, Running>) -> bool {
+        let mut released =
+            running.iter().filter(|(_, it)| it.formula.as_ref().is_some_and(|it| it.document.is_released));
+        released.any(|(key, running)| {
+            let saved = Progress::of(&self.city.cluster().meta()).formulas.remove(key).unwrap_or_default();
+            saved.revision != running.progress.borrow().revision
+        })
+    }
+
+    async fn save(&self, running: &BTreeMap<String, Running>) {
+        let of_formula = |(key, running): (&String, &Running)| (key.clone(), running.progress.borrow().clone());
+        let progress = Progress { formulas: running.iter().map(of_formula).collect() };
+        if progress == Progress::of(&self.city.cluster().meta()) {
+            return;
+        }
+        let document = (Progress::DOCUMENT.to_owned(), Some(progress.encode_to_vec().into()));
+        if let Err(error) = self.city.cluster().put_documents(vec![document], None).await {
+            tracing::info!(%error, "the progress of formulas is stored later");
+        }
+    }
+}
