@@ -64,7 +64,7 @@ pub use twins::state::{
     CommandState, DesiredValue, ReportedValue, SERVICE_STATE_BYTES_MAX, ServiceRecord, ShardCounters, ShardState,
     Stream, TwinRef, TwinValue,
 };
-pub use twins::station::{REFERENCE_LABELS, STATION_DISTANCE_MAX_M, UPSTREAM_LABEL};
+pub use twins::station::{REFERENCE_LABELS, STATION_DISTANCE_MAX_M};
 
 /// Generated types of `kvarter.city.v1`: facts, requests and pages.
 #[allow(unreachable_pub, clippy::all, reason = "generated code")]

@@ -27,5 +27,8 @@ fn the_page_works_in_a_browser() {
     // Browsers get the files that the program includes.
     tests.env("KVARTER", env!("CARGO_BIN_EXE_kvarter")).env_remove("KVARTER_NODE__PAGE__FILES");
     let output = tests.output().expect("node runs");
-    assert!(output.status.success(), "{}", String::from_utf8_lossy(&output.stdout));
+    // The causes of failures come last in the report, where a log that is cut would lose them.
+    let report = String::from_utf8_lossy(&output.stdout);
+    let (progress, failures) = report.split_once("failing tests:").unwrap_or((&report, ""));
+    assert!(output.status.success(), "{failures}\n{progress}");
 }

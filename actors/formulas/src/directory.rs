@@ -6,7 +6,8 @@ use std::sync::Arc;
 use fnv::FnvHashMap;
 use kvarter_actors::formula::{DeviceSelection, Formula, InputSource, Term, TotalFunction};
 use kvarter_actors::message::{self, DeviceLife};
-use kvarter_actors::{AttributeNumber, Catalog, Kind, UPSTREAM_LABEL};
+use kvarter_actors::metering::UPSTREAM;
+use kvarter_actors::{AttributeNumber, Catalog, Kind};
 
 use crate::device::{Device, TwinAddress};
 
@@ -56,7 +57,7 @@ impl Directory {
         let mut supply_kinds = BTreeSet::new();
         while let Some(kind) = summed.pop().and_then(|name| catalog.kind(&name)) {
             if supply_kinds.insert(kind.name.clone()) {
-                let suppliers = kind.attribute_named(UPSTREAM_LABEL).into_iter().flat_map(|it| &it.refers_to);
+                let suppliers = kind.attribute_named(UPSTREAM).into_iter().flat_map(|it| &it.refers_to);
                 summed.extend(suppliers.filter(|name| catalog.kind(name).is_some()).cloned());
             }
         }
@@ -110,7 +111,7 @@ impl Directory {
 
     fn may_matter(&self, device: &Device) -> bool {
         let DeviceLife { id, kind, labels, .. } = &device.life;
-        let has_supply = device.references.contains_key(UPSTREAM_LABEL) || labels.contains_key(UPSTREAM_LABEL);
+        let has_supply = device.references.contains_key(UPSTREAM) || labels.contains_key(UPSTREAM);
         let has_result = *kind == self.formula.document.kind && device.value(self.formula.attribute.number).is_some();
         is_subject(&self.formula, device)
             || has_result
@@ -145,7 +146,7 @@ impl Directory {
         let is_by_label = |term: &Term| {
             matches!(term, Term::Total(total) if total.reference.as_deref() == Some(label)
                 || total.members.labels.contains_key(label)
-                || total.function == TotalFunction::Sum && label == UPSTREAM_LABEL)
+                || total.function == TotalFunction::Sum && label == UPSTREAM)
         };
         self.formula.program.has(is_by_label)
     }

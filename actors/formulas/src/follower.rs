@@ -65,7 +65,7 @@ pub struct Follower {
 /// How the whole past of a formula differs from what the readers of the feed know.
 #[derive(Clone, Copy)]
 pub enum PastChange {
-    /// They know the results up to this time, and what has changed those since is in the feeds.
+    /// The readers know the results up to this time, and what has changed those since is in the feeds.
     KnownUntil(i64),
     /// The formula is new. Its past is announced like imported history.
     New,

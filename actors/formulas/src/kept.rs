@@ -59,6 +59,7 @@ struct KeptDay {
     /// By the number of the hour within the day.
     hours: BTreeMap<i64, HourSummary>,
     is_changed: bool,
+    is_unreadable: bool,
 }
 
 impl KeptHours {
@@ -72,13 +73,23 @@ impl KeptHours {
         place(span.start).0..place(span.end + HOUR_US).0 + VERSIONS_US
     }
 
-    /// Takes rows in the order of their times. A damaged one is left out.
-    pub fn add_rows<'a>(&mut self, rows: impl Iterator<Item = (i64, &'a str)>) {
+    /// Takes rows in the order of their times. Returns an error if one cannot be read. Its day then has no summaries, and is
+    /// never overwritten.
+    pub fn add_rows<'a>(&mut self, rows: impl Iterator<Item = (i64, &'a str)>) -> Result<(), serde_json::Error> {
         let by_day: BTreeMap<_, _> = rows.map(|row| (place(row.0 + 1).0, row)).collect();
+        let mut outcome = Ok(());
         for (begin_us, (row_us, text)) in by_day {
-            let hours = serde_json::from_str(text).unwrap_or_default();
-            self.days.insert(begin_us, KeptDay { row_us: Some(row_us), hours, is_changed: false });
+            let mut day = KeptDay { row_us: Some(row_us), ..KeptDay::default() };
+            match serde_json::from_str(text) {
+                Ok(hours) => day.hours = hours,
+                Err(error) => {
+                    day.is_unreadable = true;
+                    outcome = Err(error);
+                }
+            }
+            self.days.insert(begin_us, day);
         }
+        outcome
     }
 
     pub(crate) fn hour(&self, end_us: i64) -> Option<HourSummary> {
@@ -98,7 +109,7 @@ impl KeptHours {
 
     /// The time and the text of a new row for each day that has changed.
     pub(crate) fn changed_rows(&self) -> impl Iterator<Item = (i64, String)> {
-        self.days.iter().filter(|(_, day)| day.is_changed).map(|(begin_us, day)| {
+        self.days.iter().filter(|(_, day)| day.is_changed && !day.is_unreadable).map(|(begin_us, day)| {
             let text = serde_json::to_string(&day.hours).expect("it has only numbers and names");
             (day.row_us.map_or(*begin_us, |row_us| row_us + 1), text)
         })
@@ -180,5 +191,22 @@ impl HourSummary {
         }
         samples.extend((time_us < end_us).then(|| Sample::without_value(time_us, ResultQuality::Missing)));
         samples
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_day_whose_row_cannot_be_read_is_not_overwritten() {
+        let summary =
+            HourSummary { value: 1.0, quality: ResultQuality::Good, missing: 0, inputs: 5, revision: 1, spread: None };
+        let mut kept = KeptHours::default();
+        let rows = [(DAY_BEGIN_US, "{\"0\":"), (DAY_BEGIN_US + DAY_US, "{}")];
+        assert!(kept.add_rows(rows.into_iter()).is_err());
+        kept.set_hour(DAY_BEGIN_US + HOUR_US, Some(summary));
+        kept.set_hour(DAY_BEGIN_US + DAY_US + HOUR_US, Some(summary));
+        assert_eq!(Vec::from_iter(kept.changed_rows().map(|(time_us, _)| time_us)), [DAY_BEGIN_US + DAY_US + 1]);
     }
 }

@@ -6,7 +6,7 @@ use std::ops::Range;
 
 use fnv::FnvHashMap;
 use kvarter_actors::formula::{Total, TotalFunction};
-use kvarter_actors::{UPSTREAM_LABEL, label_digest, metering};
+use kvarter_actors::{label_digest, metering};
 use kvarter_control::resolve;
 use kvarter_conventions::{InDistrict as _, district_of_short};
 
@@ -149,7 +149,7 @@ impl<'a> References<'a> {
     }
 
     fn supply(&mut self, device: DeviceIndex, time_us: i64) -> Vec<DeviceIndex> {
-        metering::supply_chain(device, |last| self.target(self.directory.device(last), UPSTREAM_LABEL, time_us))
+        metering::supply_chain(device, |last| self.target(self.directory.device(last), metering::UPSTREAM, time_us))
     }
 }
 

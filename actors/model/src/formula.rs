@@ -200,6 +200,11 @@ impl FormulaDocument {
         [self.name.clone(), format!("{}{MISSING_SUFFIX}", self.name)]
     }
 
+    /// Whether the services of `kind` read its results.
+    pub fn is_input_of(&self, kind: &Kind) -> bool {
+        kind.inputs.iter().any(|input| input.kind == self.kind && self.attribute_names().contains(&input.attribute))
+    }
+
     /// The name of its alarm rule, if it has one.
     pub fn alarm_rule(&self) -> Option<String> {
         (!self.severity.is_empty()).then(|| rule_name(&self.name))

@@ -29,7 +29,7 @@ mod shape;
 mod summary;
 mod yaml;
 
-pub use alarm::{AlarmRule, Limit, SEVERITIES, Side, Trigger, is_named, severity_rank};
+pub use alarm::{AlarmRule, Limit, RULE_OPTIONS, SEVERITIES, Side, Trigger, is_named, severity_rank};
 pub(crate) use check::is_item_name;
 pub use check::{KindError, TEXTS_BYTES_MAX};
 pub use class::{ADVICE_NUMBER, MODE_NUMBER, PROBLEM_BYTES_MAX, READINGS_HEARD, STATUS};

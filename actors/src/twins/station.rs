@@ -5,17 +5,15 @@ use kvarter_control::Kind as _;
 use kvarter_control::kinds::{self, pump, water_pump};
 use kvarter_conventions::district_of_short;
 
+use crate::metering::UPSTREAM;
 use crate::{Catalog, Class, DeviceNumber, Kind, TwinRef};
 
 /// A pump without a `station` reference serves the nearest level sensor within this distance, as in the `flood`
 /// service.
 pub const STATION_DISTANCE_MAX_M: f64 = 300.0;
 
-/// The attribute or label that names the device through which another is supplied or connected.
-pub const UPSTREAM_LABEL: &str = crate::metering::UPSTREAM;
-
 /// The labels that name another device on every kind of device, also if the kind has no such attribute.
-pub const REFERENCE_LABELS: [&str; 2] = [UPSTREAM_LABEL, pump::STATION.key.name];
+pub const REFERENCE_LABELS: [&str; 2] = [UPSTREAM, pump::STATION.key.name];
 
 /// The level sensor or the tank that a pump serves.
 pub(crate) fn served_by(twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
@@ -38,7 +36,7 @@ pub(crate) fn served_by(twin: TwinRef<'_>, kind: &Kind) -> Option<String> {
 pub(crate) fn around<'a>(twin: TwinRef<'a>, kind: &Kind, catalog: &'a Catalog) -> (String, Vec<TwinRef<'a>>) {
     let name = name_of(twin, kind);
     let own = members(&name, twin, catalog);
-    match twin.target(kind, UPSTREAM_LABEL) {
+    match twin.target(kind, UPSTREAM) {
         Some(upstream) if own.len() == 1 && !twin.is_out_of_service() => {
             let shared = members(&upstream, twin, catalog);
             (upstream, shared)
@@ -62,7 +60,7 @@ fn members<'a>(station: &str, named: TwinRef<'a>, catalog: &'a Catalog) -> Vec<T
     for kind in catalog.kinds().filter(|kind| kind.class == Class::Device) {
         let is_member = |twin: &TwinRef<'_>| match twin.out_of_service() {
             Some(out) => out.station == station || former_names.iter().any(|former| former.name == out.station),
-            None => name_of(*twin, kind) == station || twin.target(kind, UPSTREAM_LABEL).as_deref() == Some(station),
+            None => name_of(*twin, kind) == station || twin.target(kind, UPSTREAM).as_deref() == Some(station),
         };
         let twins = named.state.of_kind_in(&kind.name, district_of_short(named.name()), DeviceNumber(0));
         members.extend(twins.filter(|twin| twin.number() != named.number()).filter(is_member));

@@ -4,17 +4,23 @@ pub(crate) mod examples;
 pub(crate) mod inputs;
 mod preview;
 
+use std::time::Duration;
+
 use anyhow::Context as _;
 use kvarter_api::v1::Formula;
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::{DistrictName, short, unit_symbol};
 use kvarter_kit::arguments::{label, labels, parse_kind_name};
 use kvarter_kit::output::Output;
+use kvarter_kit::progress::Progress;
 use serde_json::{Value as Json, json};
+use tokio::time::{Instant, sleep};
 
 use crate::call::Call;
 use crate::table::Table;
 use crate::{device_name, json};
+
+const STORING_POLL: Duration = Duration::from_millis(200);
 
 #[derive(Debug, clap::Subcommand)]
 pub(super) enum FormulaCommand {
@@ -61,7 +67,8 @@ Examples:
   kvarter formula release loss
   kvarter formula release loss --end
 
-It needs the role admin. A released result of fewer than five households has no value, and an edit ends the release.")]
+It needs the role admin. A released result of fewer than five households has no value, and an edit ends the release. The \
+command returns once the total has stored the summaries of its past, which erasures leave unchanged.")]
     Release {
         /// The formula
         name: String,
@@ -115,7 +122,7 @@ impl Call for FormulaCommand {
                 Ok(output.print(&json!({ "removed": name }), format!("removed the formula {name}"))?)
             }
             Self::Release { name, end } => {
-                let formula = client.release_formula(&name, !end).await?;
+                let formula = with_stored_past(client, client.release_formula(&name, !end).await?).await?;
                 let readers = if end {
                     "those who may read its inputs"
                 } else {
@@ -149,6 +156,19 @@ impl PutArguments {
         let text = format!("{}: {}, for {}", formula.name, result(&formula), devices(&formula));
         Ok(output.print(&to_json(&formula), text)?)
     }
+}
+
+/// Waits until a released total has stored the summaries of its past, after which erasures leave it unchanged.
+async fn with_stored_past(client: &Client, mut formula: Formula) -> anyhow::Result<Formula> {
+    let began = Instant::now();
+    let mut progress = Progress::new();
+    while formula.storing_past {
+        progress.show(format_args!("storing the summaries of its past, {} s so far", began.elapsed().as_secs()));
+        sleep(STORING_POLL).await;
+        let present = client.formulas().await?.into_iter().find(|it| it.name == formula.name && it.released);
+        formula = present.with_context(|| format!("somebody has ended the release of {}", formula.name))?;
+    }
+    Ok(formula)
 }
 
 fn list(formulas: &[Formula], output: Output) -> anyhow::Result<()> {

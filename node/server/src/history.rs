@@ -4,10 +4,11 @@
 //! `upkeep` merges and expires old files, and `repair` verifies and replaces them. `room` limits their size, and
 //! `departure` deletes those of a shard that has left the node. `erasing` rewrites them without erased readings.
 //!
-//! `query` finds a replica that can answer, `lookup` searches its files, and `pages` reads many series. `past` lists
-//! the names under which a device's history is stored, and `moved` joins them. `peers` calls other nodes, `uploads`
-//! copies files to an object store, and `backup` provides them to `kvarter backup`. `sums` and `policy` define what is
-//! kept after the readings have expired. [`crate::migration::history_rows`] attributes the rows that have no id.
+//! `query` finds a replica that can answer, `lookup` searches its files, and `pages` reads many series. `packed` is
+//! the form of their answers for formulas. `past` lists the names under which a device's history is stored, and `moved` joins
+//! them. `peers` calls other nodes, `uploads` copies files to an object store, and `backup` provides them to
+//! `kvarter backup`. `sums` and `policy` define what is kept after the readings have expired.
+//! [`crate::migration::history_rows`] attributes the rows that have no id.
 
 pub(crate) mod answer;
 mod backup;
@@ -15,6 +16,7 @@ mod departure;
 mod erasing;
 mod lookup;
 mod moved;
+mod packed;
 mod pages;
 mod past;
 mod peers;
@@ -42,6 +44,7 @@ use kvarter_cluster::{DiskState, ShardId};
 use kvarter_conventions::time::DAY;
 use kvarter_history::SegmentStore;
 use kvarter_languages::Languages;
+pub(crate) use packed::{PackedPeriod, PackedReading, SeriesHistory};
 use parking_lot::Mutex;
 pub(crate) use past::{CLOCK_MARGIN_US, Past};
 pub(crate) use policy::{Choice, SELECTED_MAX, SummaryPolicy};

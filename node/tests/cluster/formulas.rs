@@ -197,6 +197,25 @@ async fn a_result_needs_the_right_to_its_inputs_until_an_admin_releases_it() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_town_with_only_imported_readings_can_release_a_total_and_erase_a_member_at_once() {
+    let cluster = ProcessCluster::single().await;
+    let run = async |command: &str| cluster.command(&Vec::from_iter(command.split(' '))).await;
+    let mut readings = "device,time,energy\n".to_owned();
+    for flat in 0..6 {
+        cluster.register(&format!("quay/{flat}"), "heat_meter").await;
+        writeln!(readings, "quay/{flat},2026-01-01T10:00:00Z,0\nquay/{flat},2026-01-01T11:00:00Z,7").unwrap();
+    }
+    let file = cluster.profile().with_file_name("readings.csv");
+    fs::write(&file, readings).unwrap();
+    run(&format!("import readings {}", file.display())).await;
+    run("formula put heat --device quay/zone sum(use(energy)\tof\theat_meter)").await;
+    run("formula release heat").await;
+    run("twin erase-readings quay/0 --all --yes").await;
+    let history = run("twin history quay/zone heat --since 2026-01-01 --until 2026-01-02").await;
+    assert!(history.contains("42 kWh"), "{history}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_schedule_guards_the_members_of_its_formula_and_trusts_it_only_with_all_inputs() {
     let cluster = ProcessCluster::single().await;
     let run = async |command: &str| cluster.command(&Vec::from_iter(command.split(' '))).await;
@@ -233,8 +252,13 @@ async fn a_schedule_guards_the_members_of_its_formula_and_trusts_it_only_with_al
         assert_eq!(output.status.success(), !printed.contains("the schedule `quay/drain`"), "{command}: {printed}");
         !output.status.success()
     };
-    // The cluster lists the users of its formulas every two seconds.
-    tokio::time::sleep(std::time::Duration::from_secs(3)).await;
+    run("twin register quay/probe --kind flood_level").await;
+    let is_guarded = async || {
+        let was_refused = is_refused("twin set quay/probe --label basin=east").await;
+        run("twin set quay/probe --label basin=none").await;
+        was_refused.then_some(())
+    };
+    cluster.eventually("the formula lists its schedule", is_guarded).await;
     for command in ["twin register quay/c --kind flood_level", "twin set quay/b --label owner=town"] {
         assert!(!is_refused(command).await, "{command}");
     }

@@ -21,7 +21,6 @@ pub struct Need {
     pub attribute: String,
     /// Whether the use in each hour is needed, and not the readings.
     pub is_use: bool,
-    pub is_boolean: bool,
 }
 
 /// What history has of the inputs of some devices.
@@ -236,6 +235,5 @@ pub(crate) fn pending_after_us(device: &Device, counter: &Input, now_us: i64) ->
 }
 
 fn need(device: DeviceIndex, input: &Input, is_use: bool) -> Need {
-    let is_boolean = input.attribute.value_type == kvarter_actors::ValueType::Boolean;
-    Need { device, attribute: input.attribute.name.clone(), is_use, is_boolean }
+    Need { device, attribute: input.attribute.name.clone(), is_use }
 }

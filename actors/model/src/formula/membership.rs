@@ -53,6 +53,7 @@ impl Parts<'_> {
     /// `is_own` says whether `program` is evaluated for the device.
     fn add(&mut self, program: &Program, is_own: bool, subjects: Option<&[String]>) {
         let DeviceDescription { id, kind, name, labels, target } = self.device;
+        let is_near = subjects.is_none_or(|all| all.iter().any(|it| district_of_short(it) == district_of_short(name)));
         for (index, term) in program.terms.iter().enumerate() {
             match term {
                 Term::Value(input) | Term::Use(input) => match &input.source {
@@ -61,9 +62,7 @@ impl Parts<'_> {
                     InputSource::Reference(reference) => {
                         self.found.extend(target(reference).filter(|_| is_own).map(|it| format!("{reference} = {it}")));
                         // Another device could take the name that a reference has.
-                        let is_near = |subject: &String| district_of_short(subject) == district_of_short(name);
-                        let may_be_target =
-                            id != 0 && kind == input.kind && subjects.is_none_or(|it| it.iter().any(is_near));
+                        let may_be_target = id != 0 && kind == input.kind && is_near;
                         self.found.extend(may_be_target.then(|| format!("is called {name}")));
                     }
                 },
@@ -78,7 +77,7 @@ impl Parts<'_> {
                     self.found.extend(owner.iter().map(|owner| format!("member of {index} in {district} for {owner}")));
                     let supply = self.catalog.kind(&total.members.kind).and_then(|it| it.attribute_named(UPSTREAM));
                     let may_supply = kind == total.members.kind || supply.is_some_and(|it| it.may_refer_to(kind));
-                    if total.function == TotalFunction::Sum && may_supply {
+                    if total.function == TotalFunction::Sum && may_supply && (is_near || !total.is_local) {
                         self.found.extend(target(UPSTREAM).map(|it| format!("{UPSTREAM} = {it}")));
                     }
                     self.add(&total.program, owner.is_some(), None);

@@ -69,7 +69,8 @@ pub enum Limit {
     Attribute(AttributeNumber),
 }
 
-const OPTIONS: [&str; 3] = ["for", "clear_after", "hysteresis"];
+/// The words that may follow a condition, each with a value.
+pub const RULE_OPTIONS: [&str; 3] = ["for", "clear_after", "hysteresis"];
 const FORM: &str = "must be `NAME SEVERITY: ATTRIBUTE > LIMIT`, `… < LIMIT`, `… = VALUE`, `… ignored`, \
                     `… uncertain`, `silent`, or a condition such as `speed > 0 and flow < 1`, possibly with `hysteresis NUMBER`, `for TIME` and `clear_after TIME`, \
                     such as 90s, 15m or 2h";
@@ -134,7 +135,7 @@ impl AlarmRule {
                 hysteresis: hysteresis.unwrap_or_default(),
             },
             [] => return Err(FORM.to_owned()),
-            _ if condition.iter().any(|word| OPTIONS.contains(word)) => return Err(FORM.to_owned()),
+            _ if condition.iter().any(|word| RULE_OPTIONS.contains(word)) => return Err(FORM.to_owned()),
             _ => {
                 let text = condition.join(" ");
                 Trigger::Holds { program: kind.condition(&text, others)?, text }

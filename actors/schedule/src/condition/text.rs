@@ -4,13 +4,13 @@ use std::fmt;
 
 use kvarter_conventions::DeviceName;
 use kvarter_model::formula::{condition_sensor, owner_spans};
+use kvarter_model::kind::RULE_OPTIONS;
 
 use super::{CONDITION_BYTES_MAX, FORM};
 
 const SIGNS: [char; 3] = ['>', '<', '='];
-const OPTIONS: [&str; 3] = ["for", "clear_after", "hysteresis"];
 
-/// It is displayed with single spaces, and with its sensors in lower case.
+/// A condition is displayed with single spaces, and with its sensors in lower case.
 #[derive(Clone, Debug)]
 pub struct ConditionText {
     /// Each as `DEVICE` or `DISTRICT/DEVICE`.
@@ -102,7 +102,8 @@ impl ConditionText {
         }
     }
 
-    /// The text as a rule of the first sensor's kind. A space sets the other sensors apart from a `-` before them. Conditions that differ only in their sensors have the same.
+    /// The text as a rule of the first sensor's kind. A space sets the other sensors apart from a `-` before them.
+    /// Conditions that differ only in their sensors have the same rule.
     pub fn rule(&self) -> String {
         let owner = |sensor: usize| {
             sensor.checked_sub(1).map(|other| format!(" {}.", condition_sensor(other))).unwrap_or_default()
@@ -120,7 +121,7 @@ impl fmt::Display for ConditionText {
 
 fn without_options<'a>(mut words: &'a [&'a str]) -> &'a [&'a str] {
     while let [before @ .., option, _] = words
-        && OPTIONS.contains(option)
+        && RULE_OPTIONS.contains(option)
     {
         words = before;
     }

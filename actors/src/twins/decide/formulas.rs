@@ -10,7 +10,7 @@ use crate::twins::decide::Decider;
 use crate::twins::reading::ReadingMark;
 use crate::twins::state::desired_values::{DesiredValue, Place};
 use crate::version::FORMULAS_VERSION;
-use crate::{Attribute, AttributeNumber, Class, DeviceNumber};
+use crate::{Attribute, AttributeNumber, Class, DeviceNumber, TwinRef};
 
 impl Decider<'_> {
     /// Skips devices that are gone, and attributes that no formula has any more.
@@ -60,8 +60,7 @@ impl Decider<'_> {
         Ok(Reply::Done(message::Done::default()))
     }
 
-    /// The targets that the reference properties of a device lose if these values are `set` and `ended`. A first target
-    /// replaces nothing, since it counts for the whole past.
+    /// The targets that the reference properties of a device lose if these values are `set` and `ended`.
     pub(super) fn replaced_references(
         &self,
         device: DeviceNumber,
@@ -83,10 +82,7 @@ impl Decider<'_> {
             let before = twin.stated_or_label(Some(reference), &reference.name);
             let before = before.map(|it| self.scratch.present_name(resolve(it, former_name.unwrap_or(twin.name()))));
             let after = written.map(|written| self.scratch.present_name(resolve(written, twin.name())));
-            let has_had_one =
-                twin.twin.identity.earlier_labels().iter().any(|it| it.references.contains_key(&reference.name));
-            (before != after && (before.is_some() || has_had_one))
-                .then(|| (reference.name.clone(), before.unwrap_or_default()))
+            replaced_target(twin, &reference.name, before, after.as_deref())
         };
         if self.catalog.knows(FORMULAS_VERSION) { changed.filter_map(replaced).collect() } else { BTreeMap::new() }
     }
@@ -99,9 +95,7 @@ impl Decider<'_> {
             let has_property = kind.attribute_named(key).is_some_and(|attribute| twin.value(attribute).is_some());
             let [before, after] = [twin.labels(), &described.labels]
                 .map(|labels| labels.get(key).map(|written| self.scratch.present_name(resolve(written, twin.name()))));
-            let has_had_one = twin.twin.identity.earlier_labels().iter().any(|it| it.references.contains_key(key));
-            (!has_property && before != after && (before.is_some() || has_had_one))
-                .then(|| (key.to_owned(), before.unwrap_or_default()))
+            if has_property { None } else { replaced_target(twin, key, before, after.as_deref()) }
         };
         [BUILDING, UPSTREAM].into_iter().filter_map(replaced).collect()
     }
@@ -123,4 +117,17 @@ impl Decider<'_> {
             [BUILDING, UPSTREAM].into_iter().filter_map(|key| Some((key.to_owned(), twin.target(kind, key)?)));
         of_meters.chain(properties.map(|(reference, target)| (reference.name.clone(), target))).collect()
     }
+}
+
+/// The entry for the history of `twin` if its reference `name` changes from `before` to `after`. A first target replaces
+/// nothing, since it counts for the whole past.
+fn replaced_target(
+    twin: TwinRef<'_>,
+    name: &str,
+    before: Option<String>,
+    after: Option<&str>,
+) -> Option<(String, String)> {
+    let has_had_one = twin.twin.identity.earlier_labels().iter().any(|it| it.references.contains_key(name));
+    (before.as_deref() != after && (before.is_some() || has_had_one))
+        .then(|| (name.to_owned(), before.unwrap_or_default()))
 }

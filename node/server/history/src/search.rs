@@ -16,7 +16,8 @@ use kvarter_conventions::time::DAY_US;
 use self::loaded::LoadedRows;
 pub use self::many::{ManySeries, Reach};
 use self::stored::StoredRows;
-use crate::row::{Event, Row, Series, WithdrawnReadings};
+use crate::covers;
+use crate::row::{Event, Row, Series, Value, WithdrawnReadings};
 use crate::segment_store::{HistoryError, SegmentStore};
 use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarised, Summarizer};
 
@@ -151,6 +152,39 @@ impl<'a> Search<'a> {
         let is_reading = |row: &&Row| is_observed(row) && span.contains(&row.time_us);
         let points = rows.iter().filter(is_reading).map(Point::of).collect();
         Ok(Found { points, summarised: rows.iter().filter_map(Summarised::of).collect(), next_us, ..Found::default() })
+    }
+
+    /// Like [`Self::page`], but passes each reading to `visit` instead of making a point of it, and ends the page after about
+    /// `count_max` rows. `visit` gets the time, the value, and whether `query` trusts the reading.
+    pub fn visit_page(
+        &self,
+        span: Range<i64>,
+        query: Query,
+        count_max: usize,
+        mut visit: impl FnMut(i64, &Value, bool),
+    ) -> Result<Found, SearchError> {
+        let stored;
+        let (open, rows, end_us) = match &self.rows {
+            _ if span.is_empty() => return Ok(Found::default()),
+            Rows::Stored(rows) => {
+                stored = rows.page(&span)?;
+                (None, &stored.0[..], stored.1)
+            }
+            Rows::Loaded(loaded) => {
+                let rows = loaded.within(&span)?;
+                let end_us = rows.get(count_max).map_or(span.end, |row| row.time_us.max(rows[0].time_us + 1));
+                (covers::open_at(loaded.rows, span.start), rows, end_us)
+            }
+        };
+        for row in rows.iter().filter(|row| is_observed(row) && (span.start..end_us).contains(&row.time_us)) {
+            visit(row.time_us, &row.value, query.trusts(row));
+        }
+        let summarised = open.into_iter().chain(rows).filter(|row| row.time_us < end_us).filter_map(Summarised::of);
+        Ok(Found {
+            summarised: summarised.collect(),
+            next_us: (end_us < span.end).then_some(end_us),
+            ..Found::default()
+        })
     }
 
     /// Widens `span` so that it has the rows of all stated intervals that it touches, and of all that overlap those.

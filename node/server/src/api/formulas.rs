@@ -47,7 +47,7 @@ impl FormulaService for TownFormulas {
         let (caller, request) = Caller::of(request)?;
         let asked = request.formula.ok_or_else(|| status::invalid("formula", "absent"))?;
         let catalog = change(&caller, |catalog| Box::pin(edits::put(&caller, &asked, catalog))).await?;
-        Ok(Response::new(to_public(required(&catalog, &asked.name)?)))
+        Ok(Response::new(to_public(&caller, &catalog, required(&catalog, &asked.name)?)))
     }
 
     async fn preview_formula(
@@ -66,7 +66,9 @@ impl FormulaService for TownFormulas {
         let (caller, _) = Caller::of(request)?;
         let catalog = caller.catalog();
         let visible = catalog.formulas().all().filter(|stored| rights::may_list(caller.rights(), stored));
-        Ok(Response::new(ListFormulasResponse { formulas: visible.map(to_public).collect() }))
+        Ok(Response::new(ListFormulasResponse {
+            formulas: visible.map(|stored| to_public(&caller, &catalog, stored)).collect(),
+        }))
     }
 
     async fn remove_formula(
@@ -81,7 +83,7 @@ impl FormulaService for TownFormulas {
     async fn release_formula(&self, request: Request<ReleaseFormulaRequest>) -> Result<Response<v1::Formula>, Status> {
         let (caller, ReleaseFormulaRequest { name, released }) = Caller::of(request)?;
         let catalog = change(&caller, |catalog| Box::pin(edits::release(&caller, &name, released, catalog))).await?;
-        Ok(Response::new(to_public(required(&catalog, &name)?)))
+        Ok(Response::new(to_public(&caller, &catalog, required(&catalog, &name)?)))
     }
 
     async fn list_formula_inputs(
@@ -149,7 +151,7 @@ async fn inputs_of(
     catalog: &Arc<Catalog>,
     twin: &message::Twin,
 ) -> Result<FormulaInputs, Status> {
-    let public = Some(to_public(required(catalog, formula.name())?));
+    let public = Some(to_public(caller, catalog, required(catalog, formula.name())?));
     let is_released = |term: &kvarter_actors::formula::Term| {
         term.input().and_then(|it| it.formula.as_ref()).is_some_and(|it| it.document.is_released)
     };
@@ -206,10 +208,11 @@ fn not_found(name: &str) -> Status {
     status::not_found(format!("there is no formula `{name}`: see `kvarter formula list`"))
 }
 
-fn to_public(StoredFormula { document, checked }: &StoredFormula) -> v1::Formula {
+fn to_public(caller: &Caller, catalog: &Catalog, StoredFormula { document, checked }: &StoredFormula) -> v1::Formula {
     let FormulaDocument { name, text, kind, district, labels, title, unit, severity, is_released, device, .. } =
         document.clone();
     v1::Formula {
+        storing_past: is_released && caller.formula_source().storing_past(catalog).any(|it| it.name() == name),
         name,
         text,
         kind: if device.is_some() { String::new() } else { kind },

@@ -1,32 +1,29 @@
 //! Reads the history of a formula's inputs, and computes results from it in slices of time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::Range;
+use std::ops::{ControlFlow, Range};
 
 use futures::TryStreamExt as _;
-use kvarter_actors::formula::{is_kept_series, text_code};
+use kvarter_actors::formula::is_kept_series;
 use kvarter_actors::message::DeviceLife;
-use kvarter_api::v1::{HistoryPoint, TwinHistory, value};
+use kvarter_api::v1::TwinHistory;
 use kvarter_conventions::counter::Mark;
 use kvarter_conventions::district_of_short;
-use kvarter_conventions::time::{DAY_US, HOUR_US, SECOND_US};
+use kvarter_conventions::time::{DAY_US, HOUR_US, SECOND_US, to_micros};
 use kvarter_formulas::{DeviceIndex, Evaluation, Hours, Inputs, KeptHours, Need, ResultQuality, Sample, Series};
 use tonic::Status;
 
 use super::FormulaSource;
 use crate::api::call_context::own_context;
 use crate::api::{microseconds, route, status};
-use crate::history::{HistoryQuery, Past};
+use crate::history::{HistoryQuery, PackedPeriod, PackedReading, Past, SeriesHistory};
 
-/// A slice is sized to read about this many samples. They take 10 MB, and block their thread for some milliseconds.
-const SLICE_SAMPLES: usize = 400_000;
-/// The most by which a slice is longer than the previous one. One after an empty slice is at most this many times as long as
-/// the first, since readings may begin within it.
-const GROWTH_MAX: usize = 8;
+/// A slice is sized to read about this many samples. They take 24 MB, and block their thread for some milliseconds.
+const SLICE_SAMPLES: usize = 1_000_000;
+/// A slice that turns out to have more samples is given up for a shorter one.
+const SLICE_SAMPLES_MAX: usize = 2 * SLICE_SAMPLES;
 /// A query has at most 10,000 periods, and windows reach back by up to 744 more hours.
-const SLICE_MAX_US: i64 = 9_000 * HOUR_US;
-/// The first slice assumes that each input has a reading this often.
-const INTERVAL_GUESS_US: i64 = 60 * SECOND_US;
+pub(super) const SLICE_HOURS_MAX: usize = 9_000;
 
 /// Computes the results of some devices for a span, one slice after the other.
 pub(crate) struct Slices<'a> {
@@ -34,7 +31,8 @@ pub(crate) struct Slices<'a> {
     evaluation: &'a Evaluation,
     subjects: &'a [DeviceIndex],
     rest: Range<i64>,
-    length_us: Option<i64>,
+    /// The length of the next slice. `None`: nothing is known about the inputs yet.
+    hours: Option<usize>,
     is_linearizable: bool,
     /// What the histories of the inputs say beside their points.
     pub(crate) remarks: TwinHistory,
@@ -53,7 +51,7 @@ impl FormulaSource {
             evaluation,
             subjects,
             rest: span,
-            length_us: None,
+            hours: None,
             is_linearizable,
             remarks: TwinHistory::default(),
         }
@@ -99,44 +97,59 @@ impl Slices<'_> {
         if self.rest.is_empty() {
             return Ok(None);
         }
-        let first_hour = || self.inputs_for(self.rest.start..self.rest.end.min(self.rest.start + HOUR_US));
-        let length_us = self.length_us.unwrap_or_else(|| guessed_length_us(&first_hour())).clamp(HOUR_US, SLICE_MAX_US);
-        let slice = self.rest.start..self.rest.end.min(self.rest.start + length_us - length_us % HOUR_US);
-        let mut inputs = self.inputs_for(slice.clone());
-        self.fill(&mut inputs).await?;
-        self.fill_kept(&mut inputs).await?;
-        let count: usize = inputs.series.values().map(Vec::len).sum();
-        // Each input takes a sample for each hour of use, also where it has none.
-        let hours = usize::try_from(length_us / HOUR_US).unwrap_or(1);
-        let growth = (SLICE_SAMPLES / count.max(inputs.series.len() * hours).max(1)).min(GROWTH_MAX);
-        let length_us = if growth == 0 { length_us / 2 } else { length_us * growth as i64 };
-        self.length_us =
-            Some(if count == 0 { length_us.min(guessed_length_us(&inputs) * GROWTH_MAX as i64) } else { length_us });
-        // History has nothing before its first time, so a query since the beginning need not go through the years.
-        let first_us = self.remarks.first_time.map_or(slice.end, |first| microseconds(first) - DAY_US);
-        self.rest.start = if count == 0 { slice.end.max(self.source.hour_begin_us(first_us)) } else { slice.end };
-        tokio::task::yield_now().await;
-        Ok(Some((slice, inputs)))
+        let mut hours = self.hours.unwrap_or_else(|| {
+            hours_max(&self.inputs_for(self.rest.start..self.rest.end.min(self.rest.start + HOUR_US)))
+        });
+        // Each slice reads the windows before it again, so a shorter slice would save little memory and cost much time.
+        let reach_us = to_micros(self.evaluation.formula().program.reach());
+        let hours_min = usize::try_from(reach_us / HOUR_US).unwrap_or(0).max(1);
+        loop {
+            let slice = self.rest.start..self.rest.end.min(self.rest.start + hours.max(hours_min) as i64 * HOUR_US);
+            hours = usize::try_from((slice.end - slice.start + HOUR_US - 1) / HOUR_US).unwrap_or(hours);
+            let mut inputs = self.inputs_for(slice.clone());
+            let samples_max = if hours > hours_min { SLICE_SAMPLES_MAX } else { usize::MAX };
+            let filled = self.fill(&mut inputs, samples_max).await?;
+            let count: usize = inputs.series.values().map(Vec::len).sum();
+            if filled.is_break() {
+                // The series that have not been read are probably like the others.
+                let read = inputs.series.values().filter(|series| !series.is_empty()).count();
+                hours = hours * SLICE_SAMPLES / (count / read * inputs.series.len()).max(count);
+                continue;
+            }
+            self.fill_kept(&mut inputs).await?;
+            self.hours = Some((hours * SLICE_SAMPLES / count.max(1)).min(hours_max(&inputs)));
+            // History has nothing before its first time, so a query since the beginning need not go through the years.
+            let first_us = self.remarks.first_time.map_or(slice.end, |first| microseconds(first) - DAY_US);
+            self.rest.start = if count == 0 { slice.end.max(self.source.hour_begin_us(first_us)) } else { slice.end };
+            tokio::task::yield_now().await;
+            return Ok(Some((slice, inputs)));
+        }
     }
 
     fn inputs_for(&self, slice: Range<i64>) -> Inputs {
         self.evaluation.inputs_for(self.subjects, slice, self.source.hour_offset_us(), self.source.now_us())
     }
 
-    async fn fill(&mut self, inputs: &mut Inputs) -> Result<(), Status> {
+    /// Breaks off once the inputs have more than `samples_max` samples.
+    async fn fill(&mut self, inputs: &mut Inputs, samples_max: usize) -> Result<ControlFlow<()>, Status> {
         let Inputs { series, erased, expired_until_us, hours, span, .. } = inputs;
         let trusts_standstill = self.evaluation.formula().is_alarm();
-        for (is_use, query) in [(false, raw_query(span)), (true, hourly_query(*hours))] {
+        let points_max = u32::try_from(SLICE_SAMPLES / series.len().max(1)).unwrap_or(u32::MAX);
+        let mut count = 0;
+        for (is_use, query) in [(false, HistoryQuery { points_max, ..raw_query(span) }), (true, hourly_query(*hours))] {
             let is_wanted = |need: &Need| need.is_use == is_use && (!is_use || hours.count > 0);
             let (needs, mut series): (Vec<_>, Vec<_>) = series.iter_mut().filter(|(need, _)| is_wanted(need)).unzip();
             let wanted: Vec<_> = needs.iter().map(|need| (need.device, need.attribute.as_str())).collect();
             let mut remarks = std::mem::take(&mut self.remarks);
-            let take = |index: usize, page: TwinHistory| {
+            let take = |index: usize, SeriesHistory { history: page, packed }| {
+                let known = series[index].len();
                 if is_use {
-                    series[index].extend(hourly_use(&page, *hours, trusts_standstill));
-                } else {
+                    let has_existed = page.initial.is_some() || !page.erased_spans.is_empty();
                     series[index]
-                        .extend(page.points.iter().filter_map(|point| reading(point, needs[index].is_boolean)));
+                        .extend(has_existed.then(|| Sample::without_value(hours.begin_us, ResultQuality::Missing)));
+                    series[index].extend(packed.periods().filter_map(|hour| hourly_use(&hour, trusts_standstill)));
+                } else {
+                    series[index].extend(packed.readings().map(reading));
                 }
                 let spans = page
                     .erased_spans
@@ -147,12 +160,17 @@ impl Slices<'_> {
                 }
                 *expired_until_us = lost_until_us(&page).max(*expired_until_us);
                 add_remarks(&mut remarks, page, is_use);
+                count += series[index].len() - known;
+                if count > samples_max { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             };
-            self.read(&wanted, query, take).await?;
+            let read = self.read(&wanted, HistoryQuery { is_packed: true, ..query }, take).await?;
             self.remarks = remarks;
+            if read.is_break() {
+                return Ok(read);
+            }
         }
         inputs.only_days_until_us = self.remarks.sums_until_time.map(microseconds);
-        Ok(())
+        Ok(ControlFlow::Continue(()))
     }
 
     async fn fill_kept(&mut self, inputs: &mut Inputs) -> Result<(), Status> {
@@ -161,18 +179,21 @@ impl Slices<'_> {
         let (wanted, mut kept): (Vec<_>, Vec<_>) =
             kept.iter_mut().map(|((device, series), kept)| ((*device, series.as_str()), kept)).unzip();
         let mut remarks = std::mem::take(&mut self.remarks);
-        let take = |index: usize, page: TwinHistory| {
+        let take = |index: usize, SeriesHistory { history: mut page, .. }| {
             let rows = page.points.iter().filter_map(|it| Some((microseconds(it.time?), it.value.as_ref()?.text()?)));
-            kept[index].add_rows(rows);
+            let added = kept[index].add_rows(rows);
             *expired_until_us = lost_until_us(&page).max(*expired_until_us);
-            // Its summaries are by the hour, although history keeps them like daily sums.
+            page.warnings
+                .extend(added.err().map(|error| format!("a summary of a released total cannot be read: {error}")));
+            // The summaries of a total are by the hour, although history keeps them like daily sums.
             add_remarks(
                 &mut remarks,
                 TwinHistory { sums_until_time: None, hours_until_time: page.expired_until_time, ..page },
                 true,
             );
+            ControlFlow::Continue(())
         };
-        self.read(&wanted, query, take).await?;
+        _ = self.read(&wanted, query, take).await?;
         self.remarks = remarks;
         Ok(())
     }
@@ -182,10 +203,10 @@ impl Slices<'_> {
         &self,
         wanted: &[(DeviceIndex, &str)],
         query: HistoryQuery,
-        mut take: impl FnMut(usize, TwinHistory),
-    ) -> Result<(), Status> {
+        mut take: impl FnMut(usize, SeriesHistory) -> ControlFlow<()>,
+    ) -> Result<ControlFlow<()>, Status> {
         if wanted.is_empty() {
-            return Ok(());
+            return Ok(ControlFlow::Continue(()));
         }
         let FormulaSource { city, history } = self.source;
         let query = HistoryQuery { is_linearizable: self.is_linearizable, ..query };
@@ -214,27 +235,28 @@ impl Slices<'_> {
         for (shard, mut pasts) in by_shard {
             pasts.sort_by(|(one, _), (other, _)| one.last().cmp(other.last()));
             let mut pages =
-                history.read_many(city, shard, query.clone(), pasts.iter().map(|(past, _)| past.clone()).collect());
+                history.read_series(city, shard, query.clone(), pasts.iter().map(|(past, _)| past.clone()).collect());
             for (past, index) in pasts {
                 let mut next = pages.try_next().await?;
                 while let Some(page) = next.take() {
-                    if let Some(from_us) = page.next_time.map(microseconds) {
-                        let query = HistoryQuery { from_us, with_previous: false, ..query.clone() };
-                        next = history.read_many(city, shard, query, vec![past.clone()]).try_next().await?;
+                    let next_time = page.history.next_time;
+                    if take(index, page).is_break() {
+                        return Ok(ControlFlow::Break(()));
                     }
-                    take(index, page);
+                    if let Some(from_us) = next_time.map(microseconds) {
+                        let query = HistoryQuery { from_us, with_previous: false, ..query.clone() };
+                        next = history.read_series(city, shard, query, vec![past.clone()]).try_next().await?;
+                    }
                 }
             }
         }
-        Ok(())
+        Ok(ControlFlow::Continue(()))
     }
 }
 
-/// The length of a slice for the needs of `inputs`, before it is known how often they have readings.
-fn guessed_length_us(inputs: &Inputs) -> i64 {
-    let per_hour: i64 =
-        inputs.series.keys().map(|need| if need.is_use { 1 } else { HOUR_US / INTERVAL_GUESS_US }).sum();
-    (SLICE_SAMPLES as i64 / per_hour.max(1)).max(1) * HOUR_US
+/// The length of a slice in which each of the needs of `inputs` has one sample for each hour, as use has.
+fn hours_max(inputs: &Inputs) -> usize {
+    (SLICE_SAMPLES / inputs.series.len().max(1)).min(SLICE_HOURS_MAX)
 }
 
 /// The time up to which the history behind `page` may have lost readings other than by an erasure.
@@ -257,37 +279,24 @@ fn hourly_query(hours: Hours) -> HistoryQuery {
     HistoryQuery { from_us: hours.begin_us, until_us: borders_us[hours.count], borders_us, ..HistoryQuery::default() }
 }
 
-fn reading(point: &HistoryPoint, is_boolean: bool) -> Option<Sample> {
-    let number = match point.value.as_ref()?.kind.as_ref()? {
-        value::Kind::Text(text) if is_boolean => (text == "true").into(),
-        value::Kind::Text(text) => text_code(text),
-        _ => point.value.as_ref()?.number()?,
-    };
-    let quality = if point.uncertain || point.out_of_range { ResultQuality::Uncertain } else { ResultQuality::Good };
-    Some(Sample::reading(microseconds(point.time?), number, quality))
+fn reading(PackedReading { time_us, value, is_trusted }: PackedReading) -> Sample {
+    Sample::reading(time_us, value, if is_trusted { ResultQuality::Good } else { ResultQuality::Uncertain })
 }
 
-/// The hours of `page` whose whole use is known. A counter that has stopped abruptly is stuck or unused. That is zero use
+/// `None` unless the whole use of `hour` is known. A counter that has stopped abruptly is stuck or unused. That is zero use
 /// for an alarm, which `trusts_standstill`, and uncertain for other formulas.
-fn hourly_use(page: &TwinHistory, hours: Hours, trusts_standstill: bool) -> impl Iterator<Item = Sample> {
-    let has_existed = page.initial.is_some() || !page.erased_spans.is_empty();
-    let earlier = has_existed.then(|| Sample::without_value(hours.begin_us, ResultQuality::Missing));
-    let of_hour = move |point: &HistoryPoint| {
-        let (begin_us, end_us) = (microseconds(point.begin_time?), microseconds(point.end_time?));
-        let quality_of = |name: &String| match Mark::ALL.into_iter().find(|mark| mark.name() == name) {
-            Some(Mark::Estimated) => ResultQuality::Estimated,
-            Some(Mark::Still) if trusts_standstill => ResultQuality::Good,
-            Some(Mark::Still | Mark::Reset) => ResultQuality::Uncertain,
-            Some(mark) if mark.is_complete() => ResultQuality::Good,
-            _ => ResultQuality::Missing,
-        };
-        let quality = point.marks.iter().map(quality_of).max().unwrap_or_default();
-        let is_still = point.marks.iter().any(|name| name == Mark::Still.name());
-        let amount = point.increase.or(is_still.then_some(0.0));
-        let is_known = quality != ResultQuality::Missing && end_us - begin_us == HOUR_US;
-        is_known.then_some(Sample::reading(end_us, amount?, quality))
+fn hourly_use(hour: &PackedPeriod, trusts_standstill: bool) -> Option<Sample> {
+    let quality_of = |mark: Mark| match mark {
+        Mark::Estimated => ResultQuality::Estimated,
+        Mark::Still if trusts_standstill => ResultQuality::Good,
+        Mark::Still | Mark::Reset => ResultQuality::Uncertain,
+        _ if mark.is_complete() => ResultQuality::Good,
+        _ => ResultQuality::Missing,
     };
-    earlier.into_iter().chain(page.points.iter().filter_map(of_hour))
+    let quality = Mark::ALL.into_iter().filter(|mark| hour.has(*mark)).map(quality_of).max().unwrap_or_default();
+    let amount = hour.increase.or(hour.has(Mark::Still).then_some(0.0))?;
+    let is_known = quality != ResultQuality::Missing && hour.end_us - hour.begin_us == HOUR_US;
+    is_known.then_some(Sample::reading(hour.end_us, amount, quality))
 }
 
 /// Notes in `remarks` which times may lack inputs.

@@ -5,15 +5,16 @@ use std::sync::Arc;
 
 use futures::stream::{self, BoxStream};
 use futures::{StreamExt as _, TryStreamExt as _};
-use kvarter_actors::formula::Formula;
+use kvarter_actors::formula::{Formula, Term};
 use kvarter_actors::{Attribute, Catalog};
 use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use kvarter_conventions::DeviceId;
-use kvarter_conventions::time::{EARLIEST_US, to_micros};
+use kvarter_conventions::time::{EARLIEST_US, HOUR_US, to_micros};
 use kvarter_formulas::{DeviceIndex, Evaluation};
 use tonic::Status;
 
+use super::inputs::SLICE_HOURS_MAX;
 use super::{FormulaSource, HistoryBuilder, Subjects};
 use crate::history::{HistoryQuery, Past, with_summary};
 
@@ -125,9 +126,7 @@ impl ComputedSeries {
     }
 
     async fn compute_batch(&mut self) -> Result<(), Status> {
-        let HistoryQuery { is_raw, points_max, ref borders_us, .. } = self.query;
-        let points = if is_raw { RAW_POINTS } else { borders_us.len().max(points_max as usize).max(1) };
-        let count = (BATCH_POINTS / points).clamp(1, BATCH_SERIES_MAX).min(self.waiting.len());
+        let count = self.batch_size();
         let names: BTreeSet<String> = self.waiting.iter().take(count).map(|it| it.attribute.formula.clone()).collect();
         for name in &names {
             self.load(name).await?;
@@ -159,6 +158,20 @@ impl ComputedSeries {
         }
         self.ready = ready;
         Ok(())
+    }
+
+    fn batch_size(&self) -> usize {
+        let HistoryQuery { is_raw, points_max, ref borders_us, from_us, until_us, .. } = self.query;
+        let mut points = if is_raw { RAW_POINTS } else { borders_us.len().max(points_max as usize).max(1) };
+        let is_common = |term: &Term| matches!(term, Term::Total(total) if total.reference.is_none());
+        let first = self.waiting.front().and_then(|first| self.catalog.formulas().named(&first.attribute.formula));
+        // Each slice of time reads a file of imported years again, so a batch should have few enough devices for one slice.
+        // A total that is the same for all devices would be computed again for each batch instead.
+        if first.is_some_and(|formula| !formula.program.has(is_common)) {
+            let hours = usize::try_from(until_us.saturating_sub(from_us) / HOUR_US).unwrap_or(0);
+            points = points.max(hours.min(SLICE_HOURS_MAX));
+        }
+        (BATCH_POINTS / points).clamp(1, BATCH_SERIES_MAX).min(self.waiting.len())
     }
 
     /// Reads the devices of the formula `name` once for all batches.

@@ -4,7 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::formula::Formulas;
+use kvarter_actors::Catalog;
+use kvarter_actors::formula::{Formula, Formulas, Term};
 use kvarter_cluster::MetaView;
 use prost::Message;
 use tokio::time::{Instant, sleep};
@@ -47,21 +48,28 @@ impl Progress {
 }
 
 impl FormulaSource {
-    /// Fails unless each released total has kept the summaries of its past, which an erasure would otherwise change.
-    pub(crate) async fn wait_for_summaries(&self) -> Result<(), Status> {
+    /// The released totals that have not stored the summaries of their past yet.
+    pub(crate) fn storing_past<'a>(&self, catalog: &'a Catalog) -> impl Iterator<Item = &'a Formula> + use<'a> {
+        let progress = Progress::of(&self.city.cluster().meta());
+        catalog.formulas().valid().map(AsRef::as_ref).filter(move |Formula { document, .. }| {
+            let kept = progress.formulas.get(&Formulas::document_key(document));
+            document.is_released && kept.is_none_or(|kept| kept.revision != document.revision)
+        })
+    }
+
+    /// Fails unless each released total over devices of `kind` has stored the summaries of its past, which an erasure would
+    /// otherwise change.
+    pub(crate) async fn wait_for_summaries(&self, kind: &str) -> Result<(), Status> {
         let deadline = Instant::now() + SUMMARIES_WAIT_MAX;
+        let is_of_kind = |term: &Term| term.input().is_some_and(|input| input.kind == kind);
         loop {
             let catalog = self.city.catalog().borrow().clone();
-            let progress = Progress::of(&self.city.cluster().meta());
-            let mut released = catalog.formulas().valid().map(|formula| &formula.document).filter(|it| it.is_released);
-            let kept_revision =
-                |document| progress.formulas.get(&Formulas::document_key(document)).map(|it| it.revision);
-            let Some(behind) = released.find(|it| kept_revision(it) != Some(it.revision)) else { return Ok(()) };
+            let Some(behind) = self.storing_past(&catalog).find(|it| it.program.has(is_of_kind)) else { return Ok(()) };
             if Instant::now() >= deadline {
+                let name = behind.name();
                 return Err(status::limit(format!(
-                    "nothing was erased, since the released total `{}` is still storing the summaries of its past: try again in \
-                     a minute, or end its release",
-                    behind.name
+                    "nothing was erased, since the released total `{name}` is still storing the summaries of its past: \
+                     `kvarter formula release {name}` waits for that, and `--end` ends the release"
                 )));
             }
             sleep(SUMMARIES_POLL).await;

@@ -2,7 +2,7 @@
 
 use kvarter_actors::formula::Formulas;
 use kvarter_actors::message::{self, HistoryChangeCause, HistoryChanged, StoreResults};
-use kvarter_actors::{AttributeNumber, DeviceNumber, FormulaDocument};
+use kvarter_actors::{AttributeNumber, Catalog, DeviceNumber, FormulaDocument};
 use kvarter_cluster::ShardId;
 use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::{DAY_US, EARLIEST_US};
@@ -17,12 +17,13 @@ impl FormulaSource {
     /// Withdraws the results in the feed, removes them from twins, and then removes the document. Safe to repeat.
     pub(super) async fn forget(&self, document: &FormulaDocument, documents_version: u64) -> Result<(), Status> {
         let mut retired = self.retired(&[document.kind.clone()].into()).await?;
-        retired.retain(|life| self.withdraws(document, &life.to_absent_twin()));
+        let catalog = self.city.catalog().borrow().clone();
+        retired.retain(|life| withdraws(document, &life.to_absent_twin(), &catalog));
         for shard in route::shards(&self.city) {
             let is_here =
                 |life: &&message::DeviceLife| self.city.shard_of(district_of_short(life.last_name())) == Some(shard);
             let absent: Vec<_> = retired.iter().filter(is_here).map(message::DeviceLife::to_absent_twin).collect();
-            for request in self.clearing_requests(shard, document, &absent).await? {
+            for request in self.clearing_requests(shard, document, &absent, &catalog).await? {
                 ask::ask(&self.city, shard, StoreResults { documents_version, ..request }, own_context()).await?;
             }
         }
@@ -31,27 +32,19 @@ impl FormulaSource {
         removed.map(drop).map_err(|error| status::of_meta_error(&error))
     }
 
-    /// Whether the results that the removed `document` has given to `twin` are withdrawn. A formula that goes on keeps those
-    /// of the devices that it still selects.
-    fn withdraws(&self, document: &FormulaDocument, twin: &message::Twin) -> bool {
-        let selects = |document: &FormulaDocument| document.selects(twin.id, &twin.kind, &twin.name, &twin.labels);
-        let catalog = self.city.catalog().borrow().clone();
-        let successor = catalog.formulas().get(&document.name).filter(|_| document.is_continued);
-        selects(document) && !successor.is_some_and(|successor| selects(&successor.document))
-    }
-
     /// `absent` are the retired devices of `shard` whose results are withdrawn.
     async fn clearing_requests(
         &self,
         shard: ShardId,
         document: &FormulaDocument,
         absent: &[message::Twin],
+        catalog: &Catalog,
     ) -> Result<Vec<StoreResults>, Status> {
         let numbers = [document.number, document.number + 1];
         let (mut devices, mut results) = (Vec::new(), Vec::new());
         let note = |twin: message::Twin| {
             let own = twin.reported.iter().filter(|reported| numbers.contains(&reported.attribute));
-            devices.extend(self.withdraws(document, &twin).then_some(twin.device));
+            devices.extend(withdraws(document, &twin, catalog).then_some(twin.device));
             results.extend(own.filter_map(|it| Some((twin.device, AttributeNumber::from_message(it.attribute)?))));
         };
         self.list(shard, &document.kind, note).await?;
@@ -83,4 +76,12 @@ impl FormulaSource {
         }
         Ok(requests)
     }
+}
+
+/// Whether the results that the removed `document` has given to `twin` are withdrawn. A formula that goes on keeps those of
+/// the devices that it still selects.
+fn withdraws(document: &FormulaDocument, twin: &message::Twin, catalog: &Catalog) -> bool {
+    let selects = |document: &FormulaDocument| document.selects(twin.id, &twin.kind, &twin.name, &twin.labels);
+    let successor = catalog.formulas().get(&document.name).filter(|_| document.is_continued);
+    selects(document) && !successor.is_some_and(|successor| selects(&successor.document))
 }

@@ -196,8 +196,14 @@ impl Runner<'_> {
             let names = inputs.iter().map(|(device, _)| directory.device(*device).name().to_owned());
             let mut twins = BTreeMap::new();
             for (shard, names) in self.source.city.names_by_shard(names.collect::<BTreeSet<_>>()) {
-                let read = self.source.read(shard, &names).await.unwrap_or_default();
-                twins.extend(read.into_iter().map(|twin| (twin.id, twin)));
+                match self.source.read(shard, &names).await {
+                    Ok(read) => twins.extend(read.into_iter().map(|twin| (twin.id, twin))),
+                    Err(error) => tracing::info!(
+                        formula = self.name(),
+                        error = error.message(),
+                        "a formula distrusts inputs that it cannot read"
+                    ),
+                }
             }
             let is_trusted = |(device, input): &(DeviceIndex, &Input)| {
                 let found = twins.get(&directory.device(*device).life.id).zip(catalog.kind(&input.kind));

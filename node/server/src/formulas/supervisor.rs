@@ -33,16 +33,31 @@ struct Running {
     task: JoinSet<()>,
 }
 
+/// When the progress was last stored, and the revisions of the formulas that it had.
+struct Saved {
+    time: Instant,
+    revisions: Vec<u64>,
+}
+
 impl FormulaSource {
     /// Returns when the city has stopped. The future may be dropped at any moment.
     pub(crate) async fn supervise(self) {
         tokio::join!(self.run_tasks(), self.renew_users());
     }
 
+    /// Whether this node runs the formulas. A town that has had no alarm or record yet lacks the district `city`, so this
+    /// creates it.
+    pub(super) async fn is_in_charge(&self) -> bool {
+        if let Err(failure) = self.city.assign_district(CITY).await {
+            tracing::info!(error = failure.message, "formulas wait for the district `{CITY}`");
+        }
+        route::led_shard(&self.city, CITY).is_some()
+    }
+
     async fn run_tasks(&self) {
         let mut catalogs = self.city.catalog();
         let mut running = BTreeMap::<String, Running>::new();
-        let mut saved = Instant::now();
+        let mut saved = Saved { time: Instant::now(), revisions: Vec::new() };
         loop {
             let catalog = catalogs.borrow_and_update().clone();
             if catalog.formulas().is_empty() {
@@ -52,15 +67,12 @@ impl FormulaSource {
                 }
                 continue;
             }
-            if route::led_shard(&self.city, CITY).is_some() {
+            if self.is_in_charge().await {
                 running = self.adjust(running, &catalog).await;
             } else {
                 running.clear();
             }
-            if !running.is_empty() && (saved.elapsed() >= SAVE_INTERVAL || self.has_unsaved_release(&running)) {
-                saved = Instant::now();
-                self.save(&running).await;
-            }
+            self.save(&running, &mut saved).await;
             if let Ok(Err(_stopped)) = timeout(POLL_INTERVAL, catalogs.changed()).await {
                 return;
             }
@@ -122,25 +134,20 @@ impl FormulaSource {
         }
     }
 
-    /// Erasures wait until the progress shows that a total has kept its past.
-    fn has_unsaved_release(&self, running: &BTreeMap<String, Running>) -> bool {
-        let mut released =
-            running.iter().filter(|(_, it)| it.formula.as_ref().is_some_and(|it| it.document.is_released));
-        released.any(|(key, running)| {
-            let saved = Progress::of(&self.city.cluster().meta()).formulas.remove(key).unwrap_or_default();
-            saved.revision != running.progress.borrow().revision
-        })
-    }
-
-    async fn save(&self, running: &BTreeMap<String, Running>) {
-        let of_formula = |(key, running): (&String, &Running)| (key.clone(), running.progress.borrow().clone());
-        let progress = Progress { formulas: running.iter().map(of_formula).collect() };
-        if progress == Progress::of(&self.city.cluster().meta()) {
+    /// Stores the progress at intervals, and at once for a new revision, for which a release waits.
+    async fn save(&self, running: &BTreeMap<String, Running>, saved: &mut Saved) {
+        let revisions: Vec<u64> = running.values().map(|it| it.progress.borrow().revision).collect();
+        if running.is_empty() || saved.time.elapsed() < SAVE_INTERVAL && saved.revisions == revisions {
             return;
         }
+        let of_formula = |(key, running): (&String, &Running)| (key.clone(), running.progress.borrow().clone());
+        let progress = Progress { formulas: running.iter().map(of_formula).collect() };
         let document = (Progress::DOCUMENT.to_owned(), Some(progress.encode_to_vec().into()));
-        if let Err(error) = self.city.cluster().put_documents(vec![document], None).await {
-            tracing::info!(%error, "the progress of formulas is stored later");
+        if progress != Progress::of(&self.city.cluster().meta())
+            && let Err(error) = self.city.cluster().put_documents(vec![document], None).await
+        {
+            return tracing::info!(%error, "the progress of formulas is stored later");
         }
+        *saved = Saved { time: Instant::now(), revisions };
     }
 }

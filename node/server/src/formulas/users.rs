@@ -1,7 +1,7 @@
 //! Finds the schedules, services and playbooks that act on the results of formulas.
 //!
-//! They are twins in any shard, and a shard that changes a member cannot ask all others. So each formula's document lists its
-//! users, and the node that runs the formulas renews those lists.
+//! These users are twins in any shard, and a shard that changes a member cannot ask all others. So each formula's document
+//! lists its users, and the node that runs the formulas renews those lists.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -33,10 +33,8 @@ pub(crate) struct Candidates {
 
 impl FormulaSource {
     pub(crate) async fn candidates(&self, catalog: &Catalog) -> Candidates {
-        let is_result = |kind: &str, attribute: &str| {
-            catalog.formulas().valid().any(|it| it.document.kind == kind && has_attribute(it, attribute))
-        };
-        let services = catalog.kinds().filter(|kind| kind.inputs.iter().any(|it| is_result(&it.kind, &it.attribute)));
+        let services =
+            catalog.kinds().filter(|kind| catalog.formulas().valid().any(|it| it.document.is_input_of(kind)));
         let mut kinds: Vec<&str> = services.map(|kind| kind.name.as_str()).chain([kinds::Schedule::NAME]).collect();
         kinds.extend(catalog.formulas().valid().any(|it| it.is_alarm()).then_some(kinds::Playbook::NAME));
         let mut found = Candidates::default();
@@ -51,8 +49,12 @@ impl FormulaSource {
         let is_name_of_result = |word: &str| catalog.formulas().valid().any(|it| has_attribute(it, word));
         let readings = found.twins.iter().flat_map(readings_of).filter(|(_, word)| is_name_of_result(word));
         for (shard, names) in self.city.names_by_shard(readings.map(|(sensor, _)| sensor).collect::<BTreeSet<_>>()) {
-            let twins = self.read(shard, &names).await.unwrap_or_default();
-            found.sensor_kinds.extend(twins.into_iter().map(|twin| (twin.name, twin.kind)));
+            match self.read(shard, &names).await {
+                Ok(twins) => found.sensor_kinds.extend(twins.into_iter().map(|twin| (twin.name, twin.kind))),
+                Err(error) => {
+                    tracing::info!(error = error.message(), "sensors that cannot be read count as having results")
+                }
+            }
         }
         found
     }
@@ -61,7 +63,7 @@ impl FormulaSource {
     pub(super) async fn renew_users(&self) {
         let mut catalogs = self.city.catalog();
         while let Ok(catalog) = catalogs.wait_for(|catalog| !catalog.formulas().is_empty()).await.map(|it| it.clone()) {
-            if route::led_shard(&self.city, CITY).is_some() {
+            if self.is_in_charge().await {
                 let candidates = self.candidates(&catalog).await;
                 let renewed = |formula: &Formula| {
                     let known = formula.document.users.iter().filter(|_| candidates.error.is_some()).cloned();
@@ -153,10 +155,8 @@ fn playbook(twin: &message::Twin, formulas: &[&Formula]) -> Option<FormulaUser> 
 }
 
 fn service(twin: &message::Twin, formulas: &[&Formula], catalog: &Catalog) -> Option<FormulaUser> {
-    let mut inputs = catalog.kind(&twin.kind)?.inputs.iter();
-    let is_user = inputs
-        .any(|input| formulas.iter().any(|it| it.document.kind == input.kind && has_attribute(it, &input.attribute)));
-    is_user.then(|| FormulaUser {
+    let kind = catalog.kind(&twin.kind)?;
+    formulas.iter().any(|formula| formula.document.is_input_of(kind)).then(|| FormulaUser {
         description: format!("the service `{}`", twin.name),
         permissions: vec![needed(Permission::Configure, district_of_short(&twin.name), &twin.kind)],
         ..FormulaUser::default()

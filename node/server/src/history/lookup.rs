@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use kvarter_actors::formula::is_kept_series;
-use kvarter_actors::{Attribute, Catalog, Class, Kind};
+use kvarter_actors::{Attribute, Catalog, Class, Kind, ValueType};
 use kvarter_api::v1::TwinHistory;
 use kvarter_control::kinds::connector;
 use kvarter_conventions::ErasedSpans;
@@ -18,9 +18,10 @@ use kvarter_languages::Languages;
 use kvarter_records::translation::translated;
 use prost::Message as _;
 
+use super::packed::{self, PackedPoints};
 use super::policy::SummaryPolicy;
 use super::replica::Replica;
-use super::{HistoryQuery, WantedSeries, answer, sums};
+use super::{HistoryQuery, SeriesHistory, WantedSeries, answer, sums};
 use crate::api::timestamp;
 use crate::migration::history_rows::Claim;
 use crate::wording::Wording;
@@ -32,7 +33,7 @@ const ANSWER_BYTES_ENOUGH: usize = 4 << 20;
 pub(super) enum LookupOutcome {
     /// The histories of the requested series, in order, as many as fit into one answer. Each comes with the gaps in the
     /// stored history in which its rows may be missing.
-    Found(Vec<(TwinHistory, Vec<Gap>)>),
+    Found(Vec<(SeriesHistory, Vec<Gap>)>),
     /// The time span includes a retired twin with this name, whose history the caller may not read.
     Forbidden(String),
 }
@@ -139,7 +140,7 @@ impl<'a> Lookup<'a> {
         let find = |index: usize, search: Search<'_>| self.find(&subjects[index], search);
         let found = if !self.query.device.is_empty() {
             vec![all.search_alone(0, &find)?]
-        } else if is_excerpt || self.query.has_neighbours() {
+        } else if is_excerpt || self.query.has_neighbours() && !self.query.is_packed {
             all.excerpts(&self.reach(&subjects), &find)?
         } else {
             all.search(&self.reach(&subjects), &find)?
@@ -154,16 +155,16 @@ impl<'a> Lookup<'a> {
         Ok(Claim::new(wanted, &retirements, &self.catalog))
     }
 
-    fn answers(&self, subjects: &[Subject<'_>], found: Vec<Found>) -> LookupOutcome {
+    fn answers(&self, subjects: &[Subject<'_>], found: Vec<(Found, PackedPoints)>) -> LookupOutcome {
         let extent = Extent::of(&self.store);
         let mut answers = Vec::new();
         let mut bytes = 0;
-        for ((subject, recent), found) in subjects.iter().zip(&self.recent).zip(found) {
+        for ((subject, recent), (found, packed)) in subjects.iter().zip(&self.recent).zip(found) {
             let (mut history, gaps) = self.answer(subject, &found, recent, &extent);
             let id = self.query.many.get(answers.len()).and_then(|wanted| wanted.owner?.device_id());
             history.erased_spans = subject.erased.of(id, "").iter().map(answer::erased_span).collect();
-            bytes += history.encoded_len();
-            answers.push((history, gaps));
+            bytes += history.encoded_len() + packed.encoded_len();
+            answers.push((SeriesHistory { history, packed }, gaps));
             if bytes > ANSWER_BYTES_ENOUGH {
                 break;
             }
@@ -245,7 +246,7 @@ impl<'a> Lookup<'a> {
         }
     }
 
-    fn find(&self, subject: &Subject<'_>, search: Search<'_>) -> Result<Found, SearchError> {
+    fn find(&self, subject: &Subject<'_>, search: Search<'_>) -> Result<(Found, PackedPoints), SearchError> {
         subject.find(self.query, self.replica.city.cluster().ports().clock.now().0, search)
     }
 
@@ -337,17 +338,22 @@ impl<'a> Subject<'a> {
         self.attribute.is_some_and(|attribute| attribute.is_reason() || attribute.is_baseline())
     }
 
-    pub(super) fn find(&self, query: &HistoryQuery, now_us: i64, search: Search<'_>) -> Result<Found, SearchError> {
+    pub(super) fn find(
+        &self,
+        query: &HistoryQuery,
+        now_us: i64,
+        search: Search<'_>,
+    ) -> Result<(Found, PackedPoints), SearchError> {
         let Subject { attribute, is_lasting, stale_after_us, .. } = *self;
         // Return nothing for a personal attribute, since files written before it was marked as personal may still have
         // values.
         if attribute.is_some_and(Attribute::is_personal) {
-            return Ok(Found::default());
+            return Ok(Default::default());
         }
         let unit = attribute.map_or("", |attribute| attribute.unit.as_str());
         let source = if self.is_of_program() { Source::Program } else { Source::meter(unit) };
         let search = search.of_changes(is_lasting).counted_by(source).around_erased(self.erased);
-        let HistoryQuery { from_us, until_us, points_max, is_raw, ref borders_us, .. } = *query;
+        let HistoryQuery { from_us, until_us, points_max, is_raw, is_packed, ref borders_us, .. } = *query;
         let summary = Query {
             from_us,
             until_us,
@@ -358,9 +364,15 @@ impl<'a> Subject<'a> {
             maximum: attribute.and_then(|attribute| attribute.maximum),
             stale_after_us,
         };
+        let mut packed = PackedPoints::default();
         let found = if let Some(start_us) = query.excerpt_from_us {
             let span = if is_raw { query.raw_span(&search)? } else { search.needed_span(summary)? };
             search.excerpt(span.start.max(start_us)..span.end)
+        } else if is_raw && is_packed {
+            let is_boolean = attribute.is_some_and(|attribute| attribute.value_type == ValueType::Boolean);
+            search.visit_page(query.raw_span(&search)?, summary, packed::READINGS_MAX, |time_us, value, is_trusted| {
+                packed.add_reading(time_us, value, is_boolean, is_trusted);
+            })
         } else if is_raw {
             search.page(query.raw_span(&search)?)
         } else if borders_us.is_empty() {
@@ -373,7 +385,10 @@ impl<'a> Subject<'a> {
         if is_raw && self.is_counter() {
             found.mark_erased_gaps(from_us, self.erased);
         }
-        Ok(found)
+        if is_packed && !is_raw {
+            packed = PackedPoints::of_periods(&std::mem::take(&mut found.points));
+        }
+        Ok((found, packed))
     }
 
     /// Whether the series is counted by a service or a connector, rather than by a meter.

@@ -19,7 +19,7 @@ use kvarter_history::{Row, SearchError, use_extent};
 use tonic::Status;
 
 use super::lookup::Subject;
-use super::{History, HistoryQuery, Past, WantedSeries, answer, run_blocking};
+use super::{History, HistoryQuery, Past, SeriesHistory, WantedSeries, answer, run_blocking};
 use crate::api::{microseconds, status, timestamp};
 use crate::wording::Wording;
 
@@ -76,6 +76,17 @@ impl History {
         query: HistoryQuery,
         series: Vec<Past>,
     ) -> BoxStream<'static, Result<TwinHistory, Status>> {
+        self.read_series(city, shard, query, series).map_ok(|series| series.history).boxed()
+    }
+
+    /// Like [`Self::read_many`], but also for a packed query.
+    pub(crate) fn read_series(
+        &self,
+        city: &City,
+        shard: ShardId,
+        query: HistoryQuery,
+        series: Vec<Past>,
+    ) -> BoxStream<'static, Result<SeriesHistory, Status>> {
         let catalog = city.catalog().borrow().clone();
         let order: Vec<bool> = series.iter().map(|series| series.needs_join(&query, &catalog)).collect();
         let (moved, others): (Vec<_>, Vec<_>) = series.into_iter().partition(|it| it.needs_join(&query, &catalog));
@@ -103,7 +114,7 @@ impl History {
 }
 
 impl MovedSeries {
-    async fn next(&mut self) -> Result<Option<TwinHistory>, Status> {
+    async fn next(&mut self) -> Result<Option<SeriesHistory>, Status> {
         while self.begun.is_empty() && !self.waiting.is_empty() {
             self.begin_group().await?;
         }
@@ -208,7 +219,7 @@ impl MovedSeries {
                         };
                         let mut pages =
                             self.history.read_pages(&self.city, excerpt.shard, query, vec![excerpt.series.clone()]);
-                        let page = pages.try_next().await?.ok_or_else(|| status::no_replica(excerpt.shard))?;
+                        let page = pages.try_next().await?.ok_or_else(|| status::no_replica(excerpt.shard))?.history;
                         edge.start = page.next_time.map_or(edge.end, microseconds);
                         excerpt.rows.extend(answer::rows(page.events).into_iter().filter(|row| row.stated.is_some()));
                     }
@@ -230,7 +241,7 @@ impl MovedSeries {
             points_max: 1,
             ..self.query.clone()
         };
-        self.history.read_pages(&self.city, shard, query, series)
+        self.history.read_pages(&self.city, shard, query, series).map_ok(|series| series.history).boxed()
     }
 }
 
@@ -242,7 +253,7 @@ fn join(
     mut query: HistoryQuery,
     city: &City,
     wording: &Wording,
-) -> Result<TwinHistory, SearchError> {
+) -> Result<SeriesHistory, SearchError> {
     let next_us = excerpts.iter().filter_map(Excerpt::next_us).min();
     query.until_us = next_us.unwrap_or(query.until_us);
     query.with_next &= next_us.is_none();
@@ -258,7 +269,7 @@ fn join(
     subject.stale_after_us = stale_after_s.map(|seconds| i64::from(seconds) * SECOND_US);
     let now_us = city.cluster().ports().clock.now().0;
     let is_counter = subject.is_counter() && !query.is_raw;
-    let found = succession::search(rows, is_counter, |search| subject.find(&query, now_us, search))?;
+    let (found, packed) = succession::search(rows, is_counter, |search| subject.find(&query, now_us, search))?;
     let mut history =
         TwinHistory { next_time: next_us.map(timestamp), stale_after_s, ..answer::history(&found, None, None) };
     for excerpt in excerpts {
@@ -270,7 +281,7 @@ fn join(
     if subject.has_sentences() {
         answer::add_sentences(&mut history, &found, &catalog, wording);
     }
-    Ok(history)
+    Ok(SeriesHistory { history, packed })
 }
 
 fn add_remarks(history: &mut TwinHistory, remarks: TwinHistory) {

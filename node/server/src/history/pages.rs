@@ -7,16 +7,17 @@ use futures::future::BoxFuture;
 use futures::stream::{self, BoxStream, FuturesOrdered};
 use futures::{FutureExt as _, StreamExt as _, TryStreamExt as _};
 use kvarter_actors::City;
-use kvarter_api::v1::TwinHistory;
 use kvarter_cluster::ShardId;
 use tokio::task::JoinSet;
 use tonic::Status;
 
-use super::{History, HistoryQuery, WantedSeries};
+use super::{History, HistoryQuery, SeriesHistory, WantedSeries};
 use crate::api::status;
 
 /// Maximum number of points in the answer to one query. They take about 7 MB of memory.
 const POINTS_MAX: usize = 24_000;
+/// Maximum number of packed points in the answer to one query. They take less than the 4 MiB after which an answer ends.
+const PACKED_POINTS_MAX: usize = 150_000;
 /// Maximum number of series in one query. It is large because each query has to open all files of the time span.
 const SERIES_MAX: usize = 2_048;
 /// Maximum number of series in one query for raw readings. It is smaller because the size of such an answer is not
@@ -27,7 +28,7 @@ const SERIES_MIN: usize = 256;
 pub(super) const QUERIES_AT_ONCE: usize = 2;
 
 /// The indexes of the series that one query asked for, and the histories of as many of them as fit into its answer.
-type Page = Result<(Range<usize>, Vec<TwinHistory>), Status>;
+type Page = Result<(Range<usize>, Vec<SeriesHistory>), Status>;
 
 struct Pages {
     history: History,
@@ -50,7 +51,7 @@ impl History {
         shard: ShardId,
         query: HistoryQuery,
         series: Vec<WantedSeries>,
-    ) -> BoxStream<'static, Result<TwinHistory, Status>> {
+    ) -> BoxStream<'static, Result<SeriesHistory, Status>> {
         let running = FuturesOrdered::new();
         let pages = Pages { history: self.clone(), city: city.clone(), shard, query, series, asked: 0, running };
         let pages = stream::try_unfold(pages, async |mut pages| {
@@ -61,7 +62,7 @@ impl History {
 }
 
 impl Pages {
-    async fn next(&mut self) -> Result<Option<Vec<TwinHistory>>, Status> {
+    async fn next(&mut self) -> Result<Option<Vec<SeriesHistory>>, Status> {
         while self.running.len() < QUERIES_AT_ONCE && self.asked < self.series.len() {
             let indexes = self.asked..self.series.len().min(self.asked + self.size());
             self.asked = indexes.end;
@@ -76,12 +77,12 @@ impl Pages {
     }
 
     fn size(&self) -> usize {
-        let HistoryQuery { is_raw, points_max, ref borders_us, .. } = self.query;
+        let HistoryQuery { is_raw, is_packed, points_max, ref borders_us, .. } = self.query;
         let points = borders_us.len().max(points_max as usize).max(1);
-        let size_max = if is_raw || self.query.excerpt_from_us.is_some() {
+        let size_max = if is_raw && !is_packed || self.query.excerpt_from_us.is_some() {
             RAW_SERIES_MAX
         } else {
-            (POINTS_MAX / points).clamp(1, SERIES_MAX)
+            (if is_packed { PACKED_POINTS_MAX } else { POINTS_MAX } / points).clamp(1, SERIES_MAX)
         };
         size_max.min(self.series.len().div_ceil(QUERIES_AT_ONCE).max(SERIES_MIN))
     }

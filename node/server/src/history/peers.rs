@@ -12,8 +12,9 @@ use kvarter_cluster::{NodeId, ShardId};
 use kvarter_history::is_intact;
 use prost::Message;
 
+use super::packed::PackedPoints;
 use super::query::Answer;
-use super::{History, HistoryQuery, run_blocking};
+use super::{History, HistoryQuery, SeriesHistory, run_blocking};
 
 /// Maximum number of bytes of a file in one answer.
 const PART_BYTES: u64 = 1 << 20;
@@ -56,6 +57,9 @@ struct Reply {
     histories: Vec<TwinHistory>,
     #[prost(message, optional, tag = "7")]
     failure: Option<Failure>,
+    /// For a packed query, one for each of `histories`.
+    #[prost(message, repeated, tag = "8")]
+    packed: Vec<PackedPoints>,
 }
 
 impl History {
@@ -72,7 +76,10 @@ impl History {
             // Limit the query's duration here, since the calling node cannot cancel it.
             let answered = tokio::time::timeout(DEADLINE, self.query_here(ShardId(shard), &query)).await;
             return Some(match answered.ok()?? {
-                Ok(histories) => Reply { histories, ..Reply::default() },
+                Ok(series) => {
+                    let (histories, packed) = series.into_iter().map(|it| (it.history, it.packed)).unzip();
+                    Reply { histories, packed: if query.is_packed { packed } else { Vec::new() }, ..Reply::default() }
+                }
                 Err(failure) => Reply { failure: Some(failure), ..Reply::default() },
             });
         }
@@ -127,8 +134,15 @@ pub(super) async fn query(city: &City, node: NodeId, shard: ShardId, query: Hist
     let mut wanted = Wanted { shard: shard.0, ..Wanted::default() };
     let field = if query.many.is_empty() { &mut wanted.query } else { &mut wanted.query_of_many };
     *field = Some(query);
-    let Reply { histories, failure, .. } = call(city, node, wanted).await?;
-    if histories.is_empty() { failure.map(Err) } else { Some(Ok(histories)) }
+    let Reply { histories, failure, packed, .. } = call(city, node, wanted).await?;
+    if histories.is_empty() {
+        return failure.map(Err);
+    }
+    let mut packed = packed.into_iter();
+    Some(Ok(histories
+        .into_iter()
+        .map(|history| SeriesHistory { history, packed: packed.next().unwrap_or_default() })
+        .collect()))
 }
 
 async fn call(city: &City, node: NodeId, wanted: Wanted) -> Option<Reply> {

@@ -15,7 +15,7 @@ use tonic::Status;
 
 use super::lookup::{Lookup, LookupOutcome};
 use super::replica::{Progress, Replica};
-use super::{History, answer, in_background, peers, run_blocking};
+use super::{History, SeriesHistory, answer, in_background, peers, run_blocking};
 use crate::api::{status, timestamp};
 use crate::migration::history_rows::Owner;
 
@@ -71,6 +71,10 @@ pub(crate) struct HistoryQuery {
     /// Whether the answer must include all that was committed before the query. Only the shard's leader gives one.
     #[prost(bool, tag = "40")]
     pub(crate) is_linearizable: bool,
+    /// Whether the readings or periods are wanted in [`SeriesHistory::packed`]. For readings, `points_max` then says how
+    /// many a series is expected to have.
+    #[prost(bool, tag = "41")]
+    pub(crate) is_packed: bool,
 }
 
 impl HistoryQuery {
@@ -116,7 +120,7 @@ pub(crate) struct WantedSeries {
 
 /// The histories of the requested series, in request order. If not all fit into one response, the last ones are left
 /// out, but at least one is returned.
-pub(super) type Answer = Result<Vec<TwinHistory>, Failure>;
+pub(super) type Answer = Result<Vec<SeriesHistory>, Failure>;
 
 impl History {
     /// Answers a query for one series.
@@ -127,7 +131,7 @@ impl History {
         query: &HistoryQuery,
     ) -> Result<TwinHistory, Status> {
         let answer = self.query(city, shard, query).await.ok_or_else(|| status::no_replica(shard))?;
-        Ok(answer.map_err(|failure| status::of_failure(&failure))?.swap_remove(0))
+        Ok(answer.map_err(|failure| status::of_failure(&failure))?.swap_remove(0).history)
     }
 
     /// Asks the replicas in turn, and returns the first complete answer. If there is none, an answer with warnings is
@@ -165,10 +169,10 @@ impl History {
             match outcome {
                 Ok(LookupOutcome::Found(found)) => {
                     let cut_until_time = self.cut_us(&replica).filter(|cut_us| query.from_us <= *cut_us).map(timestamp);
-                    let complete = |(history, gaps): (TwinHistory, Vec<_>)| {
+                    let complete = |(SeriesHistory { history, packed }, gaps): (_, Vec<_>)| {
                         let retention_days = history.retention_days.max(self.0.settings.days);
                         let history = TwinHistory { retention_days, cut_until_time, ..history };
-                        answer::with_warnings(history, &gaps, is_current, node)
+                        Ok(SeriesHistory { history: answer::with_warnings(history, &gaps, is_current, node)?, packed })
                     };
                     return Some(found.into_iter().map(complete).collect());
                 }
@@ -223,7 +227,7 @@ impl History {
 /// Whether no other replica would answer better.
 fn is_final(answer: &Answer) -> bool {
     match answer {
-        Ok(histories) => histories.iter().all(|history| history.warnings.is_empty()),
+        Ok(histories) => histories.iter().all(|series| series.history.warnings.is_empty()),
         Err(failure) => matches!(failure.reason(), FailureReason::Limit | FailureReason::Forbidden),
     }
 }

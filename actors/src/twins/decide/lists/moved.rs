@@ -9,9 +9,10 @@ use kvarter_conventions::{DeviceName, district_of_short, last_part};
 
 use super::fields::{Fields, LABEL, PROPERTY};
 use crate::message::{DeviceLife, ListChange, ListPart, Value};
+use crate::metering::UPSTREAM;
 use crate::twins::decide::Decider;
 use crate::twins::state::imports::ImportPage;
-use crate::{Attribute, DeviceNumber, Kind, TwinRef, UPSTREAM_LABEL, ValueRef};
+use crate::{Attribute, DeviceNumber, Kind, TwinRef, ValueRef};
 
 impl Decider<'_> {
     /// Returns the devices whose current names must be looked up before the `changes` of the imported list in `page`
@@ -89,7 +90,7 @@ impl Decider<'_> {
 fn is_reference(kind: &Kind, field: &str) -> bool {
     let is_declared = |name: &str| kind.attribute_named(name).is_some_and(Attribute::is_reference);
     field.strip_prefix(PROPERTY).is_some_and(is_declared)
-        || field.strip_prefix(LABEL).is_some_and(|key| is_declared(key) || key == UPSTREAM_LABEL)
+        || field.strip_prefix(LABEL).is_some_and(|key| is_declared(key) || key == UPSTREAM)
 }
 
 fn target(reference: &Value, owner: &str) -> Option<String> {

@@ -106,13 +106,18 @@ impl Decider<'_> {
     ) -> Result<message::ImportsListed, Failure> {
         // The undo restores earlier labels, which may put a device outside the caller's access scope. The undo then
         // fails, and is left to a caller with more permissions.
-        let registrations: Vec<_> = changes.iter().filter_map(|change| self.reversal(change).registration).collect();
+        let mut registrations = Vec::new();
+        for change in &changes {
+            let reversal = self.reversal(change);
+            if reversal.retires
+                && let Some(twin) = self.scratch.device_named(&change.name)
+            {
+                self.authorization(rights).check_moved_member(twin, None)?;
+            }
+            registrations.extend(reversal.registration);
+        }
         for permitted in self.authorization(rights).check_registrations(&registrations) {
             permitted?;
-        }
-        for change in changes.iter().filter(|change| self.reversal(change).retires) {
-            let twin = self.scratch.device_named(&change.name);
-            twin.map_or(Ok(()), |twin| self.authorization(rights).check_moved_member(twin, None))?;
         }
         let mut listed = message::ImportsListed::default();
         for change in changes {

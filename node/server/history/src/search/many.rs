@@ -18,7 +18,6 @@ use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError, around};
 use crate::covers::SPAN_MAX_US;
 use crate::row::{Row, Series, WithdrawnReadings};
 use crate::segment_store::SegmentStore;
-use crate::summary::Found;
 use crate::{covers, stated};
 
 /// Memory limit for the rows that one pass loads, which is enough for about 1,400,000 numeric readings.
@@ -57,12 +56,12 @@ pub struct ManySeries<'a> {
 }
 
 /// A callback that runs the search of one series. It receives the index of the series, and a search over its rows.
-type Find<'a> = &'a dyn Fn(usize, Search<'_>) -> Result<Found, SearchError>;
+type Find<'a, T> = &'a dyn Fn(usize, Search<'_>) -> Result<T, SearchError>;
 
 impl ManySeries<'_> {
     /// Runs `find` on as many of the series as fit into memory, starting with the first, and returns the results. At
     /// least one series is searched.
-    pub fn search(&self, reach: &Reach, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
+    pub fn search<T>(&self, reach: &Reach, find: Find<'_, T>) -> Result<Vec<T>, SearchError> {
         // Load less for a page of raw readings: all loaded rows then go into the answer, whose size is limited.
         let bytes_max = if matches!(reach, Reach::Span(_)) { PAGE_BYTES_MAX / 2 } else { BLOCK_BYTES_MAX };
         self.search_within(reach, bytes_max, find)
@@ -70,11 +69,11 @@ impl ManySeries<'_> {
 
     /// Searches as many of the series as fit into one response, for a `find` that returns raw rows instead of
     /// summaries.
-    pub fn excerpts(&self, reach: &Reach, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
+    pub fn excerpts<T>(&self, reach: &Reach, find: Find<'_, T>) -> Result<Vec<T>, SearchError> {
         self.search_within(reach, PAGE_BYTES_MAX, find)
     }
 
-    fn search_within(&self, reach: &Reach, bytes_max: usize, find: Find<'_>) -> Result<Vec<Found>, SearchError> {
+    fn search_within<T>(&self, reach: &Reach, bytes_max: usize, find: Find<'_, T>) -> Result<Vec<T>, SearchError> {
         let wide = match reach {
             Reach::Span(span) => span.clone(),
             Reach::Neighbours(span) | Reach::Counters(span) => around(span, WIDE_MARGIN_US, WIDE_MARGIN_US),
@@ -120,14 +119,14 @@ impl ManySeries<'_> {
     /// Loads the time `span` for as many of the series with these `indexes` as fit into `bytes_max`, and runs `find` on
     /// each. The result for a series is `None` if its search needs rows outside `span`. Stated use is loaded with a
     /// further margin.
-    fn search_block(
+    fn search_block<T>(
         &self,
         indexes: &[usize],
         span: Range<i64>,
         use_margin_us: i64,
         bytes_max: usize,
-        find: Find<'_>,
-    ) -> Result<Vec<Option<Found>>, SearchError> {
+        find: Find<'_, T>,
+    ) -> Result<Vec<Option<T>>, SearchError> {
         let use_span = around(&span, use_margin_us, use_margin_us);
         let series = indexes.iter().map(|index| self.series[*index]).collect();
         let mut block = Block::new(series, span.clone(), use_span.clone(), bytes_max);
@@ -160,7 +159,7 @@ impl ManySeries<'_> {
 
     /// Runs `find` on one series, reading directly from the files. Unlike a search of many series at once, this also
     /// sees the rows for desired values and commands.
-    pub fn search_alone(&self, index: usize, find: Find<'_>) -> Result<Found, SearchError> {
+    pub fn search_alone<T>(&self, index: usize, find: Find<'_, T>) -> Result<T, SearchError> {
         let search = Search::new(self.store, self.recent[index].clone(), self.series[index], self.is_cancelled);
         let claim = |row: &mut Row| (self.claim)(index, row);
         find(index, search.without_imports(self.undone_imports).claiming(&claim))

@@ -3,7 +3,7 @@ import assert from "node:assert/strict";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { PATIENCE_MS, cookieFor, until } from "./cluster.js";
-import { browser, cluster, problems, start, stop } from "./harness.js";
+import { browser, closeWindows, cluster, problems, start, stop } from "./harness.js";
 import { listedDevices, openPage, show, violations } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
@@ -35,6 +35,7 @@ before(async () => {
 }, { timeout: 2 * PATIENCE_MS });
 
 after(stop);
+afterEach(closeWindows);
 
 afterEach(async () => {
   const found = problems.splice(0);

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { PATIENCE_MS, fullName, twin, until } from "./cluster.js";
-import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { assertNoProblems, browser, closeWindows, cluster, problems, start, stop } from "./harness.js";
 import { openPage, show, violations } from "./page.js";
 
 const SECRET = "a-secret-for-the-bins-of-the-quay";
@@ -14,6 +14,7 @@ before(async () => {
 }, { timeout: 2 * PATIENCE_MS });
 
 after(stop);
+afterEach(closeWindows);
 afterEach(assertNoProblems);
 
 /** @param {string} name `{district}/{device}` @returns {Promise<string | undefined>} */
@@ -139,7 +140,7 @@ test("when a connector is killed, a held device says that its values are the las
   const page = await openPage(browser, cluster, "/device/works/p1", { problems });
   const doubt = page.getByText("these are the last known values. The device may have returned to its local control.");
   await page.getByText("Set by you").waitFor();
-  assert.equal(await doubt.count(), 0);
+  await doubt.waitFor({ state: "hidden" });
   connector.process.kill("SIGKILL");
   await doubt.waitFor();
   await page.locator(".twin-alarm", { hasText: "2 devices behind the gateway “works/scada”" }).waitFor();

@@ -4,7 +4,7 @@ import { readFile, writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { PATIENCE_MS, cookieFor, fullName, twin, until } from "./cluster.js";
-import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { assertNoProblems, browser, closeWindows, cluster, problems, start, stop } from "./harness.js";
 import { WCAG_AA, openPage, show, violations } from "./page.js";
 
 /** @typedef {import("playwright-core").Page} Page */
@@ -51,6 +51,7 @@ before(async () => {
 }, { timeout: 3 * PATIENCE_MS });
 
 after(stop);
+afterEach(closeWindows);
 
 afterEach(async () => {
   await Promise.all(browser.contexts().map((context) => context.close()));

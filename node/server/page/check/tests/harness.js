@@ -25,3 +25,8 @@ export async function stop() {
 export function assertNoProblems() {
   assert.deepEqual(problems.splice(0), []);
 }
+
+/** For files whose tests share no page. An open page keeps drawing, which slows later tests and can add to their problems. */
+export async function closeWindows() {
+  await Promise.all(browser.contexts().map((context) => context.close()));
+}

@@ -2,7 +2,7 @@
 import assert from "node:assert/strict";
 import { after, afterEach, before, test } from "node:test";
 import { PATIENCE_MS, fullName, twin, until } from "./cluster.js";
-import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { assertNoProblems, browser, closeWindows, cluster, problems, start, stop } from "./harness.js";
 import { openPage, violations } from "./page.js";
 
 before(async () => {
@@ -11,6 +11,7 @@ before(async () => {
 }, { timeout: 2 * PATIENCE_MS });
 
 after(stop);
+afterEach(closeWindows);
 afterEach(assertNoProblems);
 
 /** @param {string} name @returns {Promise<Twin>} */

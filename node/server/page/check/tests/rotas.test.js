@@ -4,7 +4,7 @@ import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
 import { after, afterEach, before, test } from "node:test";
 import { NOON_ZONE, PATIENCE_MS, fullName, twin, until } from "./cluster.js";
-import { assertNoProblems, browser, cluster, problems, start, stop } from "./harness.js";
+import { assertNoProblems, browser, closeWindows, cluster, problems, start, stop } from "./harness.js";
 import { openPage, violations } from "./page.js";
 
 /** Writes its record as a notifier does. @param {string} name @param {object} [wants] */
@@ -18,6 +18,7 @@ async function addReceiver(name, wants) {
 
 before(() => start(1, { KVARTER_NODE__CITY__TIME_ZONE: NOON_ZONE }), { timeout: 2 * PATIENCE_MS });
 after(stop);
+afterEach(closeWindows);
 afterEach(assertNoProblems);
 
 test("a swap puts a colleague on duty until it is removed", async () => {

@@ -2,9 +2,9 @@
 import assert from "node:assert/strict";
 import { writeFile } from "node:fs/promises";
 import { join } from "node:path";
-import { after, before, test } from "node:test";
+import { after, afterEach, before, test } from "node:test";
 import { PATIENCE_MS, until } from "./cluster.js";
-import { browser, cluster, problems, start, stop } from "./harness.js";
+import { browser, closeWindows, cluster, problems, start, stop } from "./harness.js";
 import { colourOf, openPage, show } from "./page.js";
 
 /** The colour of a main street on the dark map. */
@@ -12,6 +12,7 @@ const MAIN_STREET = "58,78,98";
 
 before(() => start(3), { timeout: 2 * PATIENCE_MS });
 after(stop);
+afterEach(closeWindows);
 
 test("an open map moves to imported streets, draws them as lines and names their source", async () => {
   const page = await openPage(browser, cluster, "/", { problems });

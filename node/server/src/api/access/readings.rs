@@ -54,7 +54,7 @@ pub(super) async fn erase(caller: &Caller, request: EraseReadingsRequest) -> Res
         files_clean_time: Some(timestamp(now_us + to_micros(ERASED_WITHIN.max(caller.scrubbed_within())))),
     };
     if request.confirm {
-        caller.formula_source().wait_for_summaries().await?;
+        caller.formula_source().wait_for_summaries(&life.kind).await?;
         // Only a device with an id can have stated use.
         let cut_intervals =
             if has_id { Box::pin(cut_intervals(caller, &life, [begin_us, end_us])).await? } else { Vec::new() };

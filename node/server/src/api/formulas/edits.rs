@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use kvarter_actors::formula::{Formula, InputSource, Term, TotalFunction};
-use kvarter_actors::{Attribute, Catalog, FormulaDocument, Input};
+use kvarter_actors::{Attribute, Catalog, FormulaDocument};
 use kvarter_api::v1;
 use kvarter_conventions::DeviceName;
 use tonic::Status;
@@ -115,10 +115,7 @@ pub(super) async fn remove(caller: &Caller, name: &str, catalog: Arc<Catalog>) -
         Some(formula) => Some(format!("the formula `{}`", formula.name())),
         None => rights::check_users(caller, &catalog, name).await?.pop().map(|user| user.description),
     };
-    let is_result = |input: &Input| {
-        input.kind == stored.document.kind && stored.document.attribute_names().contains(&input.attribute)
-    };
-    let service = catalog.kinds().find(|kind| !kind.is_retired && kind.inputs.iter().any(is_result));
+    let service = catalog.kinds().find(|kind| !kind.is_retired && stored.document.is_input_of(kind));
     match user.or(service.map(|kind| format!("the kind `{}`", kind.name))) {
         Some(user) => Err(status::invalid("name", format!("{user} uses `{name}`: change or remove that first"))),
         None => Ok(vec![FormulaDocument { is_removed: true, ..stored.document.clone() }]),
@@ -128,8 +125,8 @@ pub(super) async fn remove(caller: &Caller, name: &str, catalog: Arc<Catalog>) -
 /// `document` and those of the formulas that use it, each after `change` and with a new revision. `kinds` has the kind
 /// of `document`.
 ///
-/// A formula whose results need other rights than before, or that selects other devices, gets another attribute number. The old number is removed, so
-/// neither twins nor the log show an earlier result under the new rights.
+/// A formula whose results need other rights than before, or that selects other devices, gets another attribute number. The
+/// old number is removed, so neither twins nor the log show an earlier result under the new rights.
 fn revised(
     document: FormulaDocument,
     before: &Catalog,

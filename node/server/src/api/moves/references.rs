@@ -3,9 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kvarter_access::Permission;
-use kvarter_actors::{
-    Attribute, Class, DesiredValue, Kind, Priority, REFERENCE_LABELS, UPSTREAM_LABEL, ValueRef, message,
-};
+use kvarter_actors::metering::UPSTREAM;
+use kvarter_actors::{Attribute, Class, DesiredValue, Kind, Priority, REFERENCE_LABELS, ValueRef, message};
 use kvarter_api::v1::EffectType;
 use kvarter_control::{Kind as _, kinds, resolve};
 use kvarter_conventions::{DeviceName, district_of_short};
@@ -126,7 +125,7 @@ impl<'a> Reference<'a> {
     fn is_free_text(&self, owner: &str, situation: &Situation<'_>) -> bool {
         let names_twin = |owner: &str| {
             let target = resolve(self.text, owner);
-            situation.is_taken(&target) || self.key == UPSTREAM_LABEL && DeviceName::from_short(&target).is_ok()
+            situation.is_taken(&target) || self.key == UPSTREAM && DeviceName::from_short(&target).is_ok()
         };
         self.attribute.is_none() && !names_twin(&self.twin.name) && !names_twin(owner)
     }

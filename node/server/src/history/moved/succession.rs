@@ -15,21 +15,21 @@ use kvarter_history::{Event, Found, Row, Search, SearchError, Value};
 const PAUSE_MAX_US: i64 = 2 * DAY_US;
 
 /// Runs `find` on `rows`, in which the rows of earlier bearers come first. `is_counter` says whether it computes use.
-pub(super) fn search(
+pub(super) fn search<T>(
     mut rows: Vec<Row>,
     is_counter: bool,
-    find: impl FnOnce(Search<'_>) -> Result<Found, SearchError>,
-) -> Result<Found, SearchError> {
+    find: impl FnOnce(Search<'_>) -> Result<(Found, T), SearchError>,
+) -> Result<(Found, T), SearchError> {
     if rows.iter().any(|row| row.device_id != rows[0].device_id) {
         if is_counter {
             drop_overlaps(&mut rows);
         }
         rows = separated(rows);
     }
-    let mut found = find(Search::of_excerpts(&mut rows))?;
+    let (mut found, rest) = find(Search::of_excerpts(&mut rows))?;
     found.events.retain(|row| row.event != Event::Retired || row.value != Value::None);
     found.events.iter_mut().filter(|row| row.event == Event::Moved).for_each(|row| row.event = Event::Retired);
-    Ok(found)
+    Ok((found, rest))
 }
 
 /// Drops the readings that a meter has made while an earlier one was still in use. Readings that alternate between two
@@ -111,7 +111,7 @@ mod tests {
             maximum: None,
             stale_after_us: None,
         };
-        let found = search(rows, true, |search| search.summarize(query)).unwrap();
+        let (found, ()) = search(rows, true, |search| Ok((search.summarize(query)?, ()))).unwrap();
         assert_eq!(found.points[0].increase, Some(20.0));
         assert_eq!(
             Vec::from_iter(found.events.iter().map(|row| (row.event, row.time_us))),

@@ -10,7 +10,7 @@ use proptest::test_runner::RngSeed;
 use tempfile::TempDir;
 
 use super::*;
-use crate::{Aggregation, Draft, Event, Query, Value};
+use crate::{Aggregation, Draft, Event, Found, Query, Value};
 
 const DAYS: i64 = 120;
 const DEVICES: i64 = 12;
@@ -129,6 +129,39 @@ proptest! {
         let span = first * DAY_US..(first + days) * DAY_US;
         assert_same(&store, &draft, &Reach::Span(span.clone()), &|_, search| search.page(span.clone()));
     }
+}
+
+#[test]
+fn visited_pages_have_the_readings_of_a_page() {
+    let (_dir, store, draft) = town();
+    let span = 5 * DAY_US..50 * DAY_US;
+    let check = |aggregation, search: Search<'_>| {
+        let query = Query {
+            from_us: span.start,
+            until_us: span.end,
+            now_us: span.end,
+            points_max: 1,
+            aggregation,
+            minimum: None,
+            maximum: Some(920.0),
+            stale_after_us: None,
+        };
+        let mut page = search.page(span.clone())?;
+        page.mark_out_of_range(query);
+        let end_us = page.next_us.unwrap_or(span.end);
+        let mut visited = Vec::new();
+        let mut next_us = Some(span.start);
+        while let Some(from_us) = next_us {
+            let visit = |time_us, value: &Value, is_trusted| visited.push((time_us, value.clone(), is_trusted));
+            next_us = search.visit_page(from_us..end_us, query, 7, visit)?.next_us;
+        }
+        assert_eq!(
+            visited,
+            Vec::from_iter(page.points.iter().map(|it| (it.time_us, it.value.clone(), !it.is_out_of_range)))
+        );
+        Ok(page)
+    };
+    assert_same(&store, &draft, &Reach::Span(span.clone()), &check);
 }
 
 #[test]
