@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use kvarter_actors::formula::{DeviceSelection, Input, value_code};
 use kvarter_actors::message::{self, DeviceLife};
-use kvarter_actors::{AttributeNumber, Kind, ValueRef, label_digest};
+use kvarter_actors::{Attribute, AttributeNumber, Kind, ValueRef, label_digest};
 use kvarter_control::resolve;
 use kvarter_conventions::time::{SECOND_US, to_micros};
 use kvarter_conventions::{NOT_PERSONAL_LABEL, district_of_short};
@@ -47,8 +47,7 @@ impl Device {
         kind: &Kind,
         is_needed: impl Fn(AttributeNumber) -> bool,
     ) -> Self {
-        let life = DeviceLife::of_twin(&twin);
-        let mut device = Self::of_life(life, kind);
+        let mut device = Self::without_values(DeviceLife::of_twin(&twin), kind);
         for attribute in &kind.attributes {
             let number = attribute.number.to_message();
             let reported = twin.reported.iter().find(|reported| reported.attribute == number);
@@ -58,16 +57,15 @@ impl Device {
             if let Some(ValueRef::Text(target)) = value.filter(|_| attribute.property && attribute.is_reference()) {
                 device.references.insert(attribute.name.clone(), resolve(target, &twin.name));
             }
-            let default = kind.safe_state.get(&attribute.name).filter(|_| attribute.property);
-            let value = value.or(default.map(|it| it.as_ref())).filter(|_| is_needed(attribute.number));
-            let Some(value) = value.and_then(value_code) else { continue };
+            let value = value.and_then(value_code).or_else(|| default_of(attribute, kind));
+            let Some(value) = value.filter(|_| is_needed(attribute.number)) else { continue };
             let sample = match reported.filter(|_| !attribute.property) {
                 Some(reported) => {
                     let is_good = GOOD_OR_STALE.contains(&reported.quality) && reported.doubt == 0;
                     let quality = if is_good { ResultQuality::Good } else { ResultQuality::Uncertain };
                     Sample::reading(reported.observed_us, value, quality)
                 }
-                None => Sample { time_us: i64::MIN, value, ..Sample::default() },
+                None => property(value),
             };
             device.values.push((attribute.number, sample));
         }
@@ -80,7 +78,17 @@ impl Device {
         Self { address: Some(TwinAddress { shard, number: twin.device }), ..device }
     }
 
-    pub(crate) fn of_life(life: DeviceLife, kind: &Kind) -> Self {
+    /// Keeps the properties that `is_needed` selects.
+    pub(crate) fn of_life(life: DeviceLife, kind: &Kind, is_needed: impl Fn(AttributeNumber) -> bool) -> Self {
+        let last = |attribute: &Attribute| {
+            let stated = life.properties.get(&attribute.number.to_message()).copied();
+            Some((attribute.number, property(stated.or_else(|| default_of(attribute, kind))?)))
+        };
+        let values = kind.attributes.iter().filter(|it| is_needed(it.number)).filter_map(last).collect();
+        Self { values, ..Self::without_values(life, kind) }
+    }
+
+    fn without_values(life: DeviceLife, kind: &Kind) -> Self {
         let is_personal = kind.is_personal_device(&life.labels);
         Self { life, is_personal, awaited_for_us: to_micros(AWAITED_DEFAULT), ..Self::default() }
     }
@@ -177,4 +185,14 @@ impl Device {
     pub(crate) fn was_ever_in(&self, selection: &DeviceSelection) -> bool {
         self.change_times_us().chain([i64::MIN]).any(|time_us| self.is_in(selection, time_us))
     }
+}
+
+/// The value that a property has unless one is stated.
+fn default_of(attribute: &Attribute, kind: &Kind) -> Option<f64> {
+    value_code(kind.safe_state.get(&attribute.name).filter(|_| attribute.property)?.as_ref())
+}
+
+/// A property holds since the beginning of time.
+fn property(value: f64) -> Sample {
+    Sample { time_us: i64::MIN, value, ..Sample::default() }
 }

@@ -81,16 +81,18 @@ impl Directory {
     /// Adds or replaces the device of `twin`, unless it is new and cannot matter.
     pub fn add_twin(&mut self, shard: u32, twin: message::Twin) -> Option<DeviceIndex> {
         let kind = self.catalog.kind(&twin.kind)?;
-        let attributes = self.attributes.get(&twin.kind);
-        let is_needed = |number| attributes.is_some_and(|attributes| attributes.contains(&number));
-        self.add(Device::of_twin(shard, twin, kind, is_needed))
+        self.add(Device::of_twin(shard, twin, kind, |number| self.needs(kind, number)))
     }
 
     /// Adds a device without a twin, unless it is known.
     pub fn add_life(&mut self, life: DeviceLife) -> Option<DeviceIndex> {
         let kind = self.catalog.kind(&life.kind)?;
-        let device = Device::of_life(life, kind);
+        let device = Device::of_life(life, kind, |number| self.needs(kind, number));
         self.with_id(device.life.id).or_else(|| self.add(device))
+    }
+
+    fn needs(&self, kind: &Kind, attribute: AttributeNumber) -> bool {
+        self.attributes.get(&kind.name).is_some_and(|numbers| numbers.contains(&attribute))
     }
 
     fn add(&mut self, device: Device) -> Option<DeviceIndex> {

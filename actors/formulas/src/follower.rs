@@ -334,6 +334,10 @@ impl Follower {
             // Without a stored result, the last one may be some way back.
             let margin_us = if stored.is_some_and(|it| !change.reaches(it.time_us)) { HOUR_US } else { DAY_US };
             span = awaited_us.fold(newest_us, i64::min) - margin_us..newest_us + 1;
+            // A file can bring several days, of which only the first have results.
+            if let Some(stored) = stored.filter(|_| !change.is_whole()) {
+                span.start = span.start.min(change.first_us.max(stored.time_us));
+            }
         }
         if let Some(from_us) = episodes_from_us(stored, change, now_us).filter(|_| formula.is_alarm()) {
             span.start = span.start.min(from_us);

@@ -119,11 +119,12 @@ impl<'a> References<'a> {
         time_us: i64,
     ) -> Vec<(Owner, f64)> {
         let Some(own) = self.owner(total, device, time_us) else { return Vec::new() };
-        // A total of one district ignores meters elsewhere, since its readers need no rights in other districts.
+        // A total of one district follows no supply through others, since neither its readers nor those who may change its
+        // members need rights there.
         let directory = self.directory;
         let district = |device: DeviceIndex| district_of_short(directory.device(device).name_at(time_us));
         let mut suppliers =
-            supply.iter().filter(|supplier| !total.is_local || district(**supplier) == district(device));
+            supply.iter().take_while(|supplier| !total.is_local || district(**supplier) == district(device));
         metering::shares(own, suppliers.find_map(|supplier| self.owner(total, *supplier, time_us)))
     }
 

@@ -115,6 +115,29 @@ fn a_meter_is_not_missed_before_it_existed_or_after_it_was_retired() {
 }
 
 #[test]
+fn an_erasure_makes_a_meter_missing_only_from_its_begin() {
+    let mut town = Town::new("building", SCHOOL_USE);
+    town.register("a/school", "building");
+    town.meter("a/lasting", "school", &[1.0; 3]);
+    town.meter("a/new", "school", &[]);
+    town.twin("a/new").registered_us = hour(5);
+    town.report("a/new", "energy", &[(hour(2), 10.0), (hour(3), 10.0)]);
+    town.erase("a/new", hour(1)..hour(2) + 1);
+    assert_eq!(town.results("a/school"), [(hour(1), 1.0, Good), (hour(2), 1.0, Uncertain), (hour(3), 11.0, Good)]);
+}
+
+#[test]
+fn the_last_value_before_an_erasure_does_not_stand_in_for_the_erased_ones() {
+    let mut town = Town::new("heat_meter", "forwardTemperature - returnTemperature");
+    town.register("a/1", "heat_meter");
+    let minutes = [0, 1, 2].map(|minute| hour(1) + minute * MINUTE_US);
+    town.report("a/1", "forwardTemperature", &minutes.map(|time_us| (time_us, 70.0)));
+    town.report("a/1", "returnTemperature", &[(minutes[0], 40.0)]);
+    town.erase("a/1", minutes[1]..minutes[2]);
+    assert_eq!(town.results("a/1"), [(minutes[0], 30.0, Good)]);
+}
+
+#[test]
 fn a_released_total_of_fewer_than_five_households_has_no_value() {
     let mut town = Town::with(|document| document.is_released = true, "building", SCHOOL_USE);
     town.register("a/school", "building");

@@ -270,6 +270,7 @@ impl TwinRef<'_> {
             sensor: self.sensor().cloned().map(Box::new),
             is_retired: false,
             stale_after_s: BTreeMap::new(),
+            properties: BTreeMap::new(),
             label_history: self.twin.identity.earlier_labels().to_vec(),
             binding: None,
         }
@@ -294,6 +295,7 @@ impl NameRecord {
                 names: copy.former_names.clone(),
                 is_retired: false,
                 stale_after_s: BTreeMap::new(),
+                properties: BTreeMap::new(),
                 label_history: record.earlier_labels.clone(),
                 binding: record.binding.clone(),
             })

@@ -6,8 +6,8 @@ mod preview;
 
 use std::time::Duration;
 
-use anyhow::Context as _;
-use kvarter_api::v1::Formula;
+use anyhow::{Context as _, ensure};
+use kvarter_api::v1::{EmptySelection, Formula};
 use kvarter_api::{Client, DeviceName};
 use kvarter_conventions::{DistrictName, short, unit_symbol};
 use kvarter_kit::arguments::{label, labels, parse_kind_name};
@@ -153,7 +153,9 @@ impl PutArguments {
             return preview::show(asked, client, output).await;
         }
         let formula = client.put_formula(asked).await?;
-        let text = format!("{}: {}, for {}", formula.name, result(&formula), devices(&formula));
+        let mut lines = vec![format!("{}: {}, for {}", formula.name, result(&formula), devices(&formula))];
+        lines.extend(formula.empty_selections.iter().map(emptiness));
+        let text = lines.join("\n");
         Ok(output.print(&to_json(&formula), text)?)
     }
 }
@@ -163,6 +165,13 @@ async fn with_stored_past(client: &Client, mut formula: Formula) -> anyhow::Resu
     let began = Instant::now();
     let mut progress = Progress::new();
     while formula.storing_past {
+        ensure!(
+            formula.problem.is_empty(),
+            "{} is released, but cannot store the summaries of its past yet: {}\nIts inputs cannot be erased until it has, or until \
+             you end the release with --end",
+            formula.name,
+            formula.problem
+        );
         progress.show(format_args!("storing the summaries of its past, {} s so far", began.elapsed().as_secs()));
         sleep(STORING_POLL).await;
         let present = client.formulas().await?.into_iter().find(|it| it.name == formula.name && it.released);
@@ -190,6 +199,12 @@ fn devices(formula: &Formula) -> String {
     format!("each {}{}", formula.kind, district.into_iter().chain(labels).collect::<String>())
 }
 
+fn emptiness(EmptySelection { kind, parent, labels }: &EmptySelection) -> String {
+    let district = parent.strip_prefix("districts/").map(|district| format!(" in {district}")).unwrap_or_default();
+    let labels = Vec::from_iter(labels.iter().map(|(key, value)| format!("{key}={value}"))).join(" and ");
+    format!("warning: no {kind}{district} has {labels} now; check the spelling and the letter case")
+}
+
 fn result(formula: &Formula) -> String {
     let Some(attribute) = &formula.attribute else { return format!("none, since {}", formula.problem) };
     let unit = unit_symbol(&attribute.unit);
@@ -201,7 +216,8 @@ fn result(formula: &Formula) -> String {
         _ if unit.is_empty() => "a number".to_owned(),
         _ => format!("a number in {unit}"),
     };
-    if formula.released { format!("{what}, released") } else { what }
+    let what = if formula.released { format!("{what}, released") } else { what };
+    if formula.problem.is_empty() { what } else { format!("{what}, not up to date, since {}", formula.problem) }
 }
 
 fn one_line(text: &str) -> String {
@@ -210,5 +226,6 @@ fn one_line(text: &str) -> String {
 
 fn to_json(formula: &Formula) -> Json {
     json::fields!(formula: name, text, kind, parent, labels, device, title, unit, severity, released, problem;
-        "attribute": formula.attribute.as_ref().map(json::attribute))
+        "attribute": formula.attribute.as_ref().map(json::attribute),
+        "warnings": Vec::from_iter(formula.empty_selections.iter().map(emptiness)))
 }

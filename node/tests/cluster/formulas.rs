@@ -131,6 +131,9 @@ async fn a_sum_has_a_past_at_once_and_follows_corrections_moves_and_a_new_leader
     assert_eq!(town.hours("quay/academy", "heat").await[..1], [10.0]);
     town.cluster.command(&["twin", "set", "quay/b", "building=library", "--whole-past"]).await;
     assert_eq!(town.hours("quay/library", "heat").await, [100.0, 100.0, 7.0, 7.0]);
+    town.cluster.command(&["twin", "set", "quay/library", "floorArea=10"]).await;
+    town.cluster.command(&["twin", "retire", "quay/library"]).await;
+    assert_eq!(town.hours("quay/library", "perArea").await, [10.0, 10.0, 0.7, 0.7]);
     town.cluster.command(&["formula", "remove", "rest"]).await;
     let is_cleared = async || town.cluster.read("hill/zone").await?.reported.is_empty().then_some(());
     town.cluster.eventually("the result is gone", is_cleared).await;
@@ -155,6 +158,30 @@ async fn alarms_follow_the_times_of_readings() {
     cluster.eventually("the meter has an alarm", async || (alarms(cluster, "unused").await == 1).then_some(())).await;
     let preview = cluster.json(&[&["formula", "put", "--dry-run", "--json"], &unused[..]].concat()).await;
     assert_eq!([&preview["raised_count"], &preview["checked_count"]], [1, 2]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_alarm_ends_when_its_device_leaves_the_district_of_the_formula() {
+    let cluster = ProcessCluster::single().await;
+    cluster.register("quay/pump", "pump").await;
+    let put = ["formula", "put", "noFlow", "--kind", "pump", "--district", "quay", "--alarm", "high", "flow < 1"];
+    assert!(
+        cluster
+            .command(&[&put[..], &["--label", "duty=main"]].concat())
+            .await
+            .contains("no pump in quay has duty=main")
+    );
+    assert!(!cluster.command(&put).await.contains("no pump"));
+    let mut pump = cluster.device("quay/pump");
+    pump.stdin.as_mut().unwrap().write_all(b"flow=0\n").await.unwrap();
+    let has_state = async |state: &str| {
+        let is_so =
+            async || (cluster.read("city/no-flow-quay-pump").await?.value("status")?.text()? == state).then_some(());
+        cluster.eventually(state, is_so).await;
+    };
+    has_state("active").await;
+    cluster.command(&["twin", "move", "quay/pump", "--to", "hill", "--yes"]).await;
+    has_state("cleared").await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -190,6 +190,13 @@ impl<'a> Pass<'a> {
         }
         let mut series = series::held(self.stored(index, input, false), device.holds_for_us(input));
         series.iter_mut().for_each(|sample| sample.households = device.is_personal.into());
+        // The last value before an erased span would otherwise stand in for the erased ones.
+        for span in self.inputs.erased.get(&index).into_iter().flatten() {
+            let place = series.partition_point(|sample| sample.time_us < span.start);
+            if place > 0 && series.get(place).is_none_or(|next| next.time_us > span.start) {
+                series.insert(place, Sample::without_value(span.start, ResultQuality::Missing));
+            }
+        }
         if series.first().is_none_or(|first| first.time_us > device.registered_us()) {
             series.insert(0, Sample::without_value(device.registered_us(), ResultQuality::Missing));
         }
@@ -199,7 +206,9 @@ impl<'a> Pass<'a> {
     fn hourly_use(&self, input: &Input, index: DeviceIndex) -> Series {
         let device = self.evaluation.directory.device(index);
         let known = self.stored(index, input, true);
-        let expected_from_us = known.first().map_or(i64::MAX, |first| first.time_us).min(device.registered_us());
+        let erased_us = self.inputs.erased.get(&index).into_iter().flatten().map(|span| span.start);
+        let expected_from_us =
+            erased_us.chain(known.first().map(|it| it.time_us)).fold(device.registered_us(), i64::min);
         let pending_after_us = pending_after_us(device, input, self.inputs.now_us);
         let of_hour = |end_us: i64| match series::at(known, end_us) {
             sample if sample.is_reading => Sample { households: device.is_personal.into(), ..sample },

@@ -2,7 +2,7 @@
 
 use std::ops::RangeInclusive;
 
-use kvarter_actors::formula::{Term, value_code};
+use kvarter_actors::formula::{Input, Term, value_code};
 use kvarter_actors::message::{self, HistoryChangeCause, fact::Fact};
 use kvarter_actors::{AttributeNumber, Reading, ReadingMark, Summary};
 use kvarter_conventions::time::{DAY_US, EARLIEST_US};
@@ -170,11 +170,19 @@ impl Follower {
         let cause = Some(changed.cause()).filter(|cause| CAUSES.contains(cause)).or(Some(HistoryChangeCause::Revised));
         let change =
             Change { first_us: changed.first_us, last_us: changed.last_us, cause, is_imported: changed.is_imported };
+        // The summaries of a released total change a moment after its inputs, and it announces that.
+        let is_kept_input = |number: AttributeNumber| {
+            let is_kept = |input: &Input| input.formula.as_ref().is_some_and(|it| it.document.is_released);
+            directory
+                .formula
+                .program
+                .has(|term| term.input().is_some_and(|it| it.attribute.number == number && is_kept(it)))
+        };
         let is_input = |index: DeviceIndex| {
             let device = directory.device(index);
             let attributes =
                 changed.attributes.iter().filter_map(|name| directory.kind_of(device)?.attribute_named(name));
-            attributes.map(|it| it.number).any(|number| directory.reads(device, number))
+            attributes.map(|it| it.number).any(|number| directory.reads(device, number) || is_kept_input(number))
         };
         for address in changed.devices.iter().map(|number| TwinAddress { shard, number: *number }) {
             if directory.at_address(address).map_or_else(|| self.outdated.contains_key(&address), is_input) {
@@ -222,7 +230,7 @@ impl Follower {
         if let Some((retired_us, last)) = retired_us.zip(device.life.names.last_mut()) {
             last.until_us = retired_us;
             device.life.is_retired = true;
-            device.values.clear();
+            device.values.retain(|(_, sample)| !sample.is_reading);
         }
     }
 }

@@ -25,6 +25,7 @@ pub(super) struct Town {
     /// By device and attribute. A counter has the use of each hour.
     pub(super) history: BTreeMap<(String, String), Series>,
     pub(super) now_us: i64,
+    erased: BTreeMap<String, Range<i64>>,
 }
 
 impl Town {
@@ -39,7 +40,14 @@ impl Town {
         change(&mut document);
         let catalog = Arc::new(BUILT_IN.with_formula(&document, None).unwrap());
         let now_us = BEGIN_US + 10 * DAY_US;
-        Self { catalog, twins: Vec::new(), retired: Vec::new(), history: BTreeMap::new(), now_us }
+        Self {
+            catalog,
+            twins: Vec::new(),
+            retired: Vec::new(),
+            history: BTreeMap::new(),
+            now_us,
+            erased: BTreeMap::new(),
+        }
     }
 
     pub(super) fn register(&mut self, name: &str, kind: &str) {
@@ -72,6 +80,13 @@ impl Town {
         let references = [("building".to_owned(), "a/school".to_owned())].into();
         life.label_history.push(message::EarlierLabels { time_us, references, ..Default::default() });
         self.retired.push(life);
+    }
+
+    pub(super) fn erase(&mut self, name: &str, span: Range<i64>) {
+        for (_, samples) in self.history.iter_mut().filter(|((device, _), _)| device == name) {
+            samples.retain(|sample| !span.contains(&sample.time_us));
+        }
+        self.erased.insert(name.to_owned(), span);
     }
 
     pub(super) fn twin(&mut self, name: &str) -> &mut message::Twin {
@@ -121,6 +136,7 @@ impl Town {
         let mut inputs = evaluation.inputs_for(&[subject], span.clone(), 0, self.now_us);
         for (need, series) in &mut inputs.series {
             let key = (evaluation.directory().device(need.device).name().to_owned(), need.attribute.clone());
+            inputs.erased.extend(self.erased.get(&key.0).map(|span| (need.device, vec![span.clone()])));
             let all = self.history.get(&key).map_or(&[][..], Vec::as_slice);
             let previous = all.partition_point(|sample| sample.time_us < inputs.span.start).saturating_sub(1);
             series.extend(all[previous..].iter().filter(|sample| sample.time_us < inputs.span.end));

@@ -44,9 +44,9 @@ impl<'a> Scan<'a> {
             }
             Some(rule) if silent_hours::is_about_contact(&rule.name) => {
                 !matches!(rules::evaluate(rule, rules.kind, twin), Verdict::NotMet)
-                    || moves::awaits_derived_value(rule, rules.kind, twin, self.now)
+                    || moves::awaits_derived_value(rule, rules, twin, self.now)
             }
-            Some(rule) if moves::awaits_derived_value(rule, rules.kind, twin, self.now) => true,
+            Some(rule) if moves::awaits_derived_value(rule, rules, twin, self.now) => true,
             Some(rule) => matches!(rules::evaluate(rule, rules.kind, twin), Verdict::Unknown),
             None if alarm.rule == releases::RULE => twin.awaits_gateway() && !twin.releases().is_empty(),
             // A restarted gateway opens a new stream, but only a new reading shows that its silence has ended.

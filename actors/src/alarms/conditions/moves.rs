@@ -10,8 +10,9 @@ use kvarter_conventions::DeviceId;
 use kvarter_conventions::time::{DAY_US, MINUTE_US, SECOND_US};
 
 use super::references;
+use super::rules::KindRules;
 use crate::DeviceNumber;
-use crate::kind::{AlarmRule, Kind, Trigger};
+use crate::kind::{AlarmRule, Trigger};
 use crate::message::{ActiveAlarm, Departure, OutdatedName};
 use crate::twins::doubts::is_derived_by_service;
 use crate::twins::state::{ShardState, TwinRef};
@@ -86,9 +87,11 @@ pub(super) fn leaving(state: &ShardState, now: Timestamp) -> Vec<u64> {
 }
 
 /// Whether `rule` watches a derived value that the device has lost in a move, and that cannot be trusted again yet.
-pub(super) fn awaits_derived_value(rule: &AlarmRule, kind: &Kind, twin: TwinRef<'_>, now: Timestamp) -> bool {
+pub(super) fn awaits_derived_value(rule: &AlarmRule, rules: &KindRules<'_>, twin: TwinRef<'_>, now: Timestamp) -> bool {
     let (Trigger::Beyond { attribute, .. } | Trigger::Is { attribute, .. }) = rule.trigger else { return false };
-    let Some(attribute) = kind.attribute(attribute).filter(|attribute| attribute.derived) else { return false };
+    let Some(attribute) = rules.kind.attribute(attribute).filter(|it| it.derived && rules.may_get(twin, it)) else {
+        return false;
+    };
     let Some(arrived_us) = twin.arrived_us() else { return false };
     let age_us = now.0.saturating_sub(arrived_us);
     if twin.value(attribute).is_none() {

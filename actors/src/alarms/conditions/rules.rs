@@ -1,5 +1,6 @@
 //! The parsed alarm rules of a kind, and the evaluation of a rule about values for one twin.
 
+use kvarter_conventions::DeviceId;
 use kvarter_model::interval::{Expectation, SilenceRules};
 
 use super::plants;
@@ -68,6 +69,13 @@ impl<'a> KindRules<'a> {
         rules.sort_by_key(|rule| std::cmp::Reverse(crate::kind::severity_rank(&rule.severity)));
         rules.extend(self.expectation(twin).map(Expectation::first_rule));
         rules.into_iter().map(|rule| rule.name.clone()).collect()
+    }
+
+    /// False for the result of a formula that does not select `twin`.
+    pub(super) fn may_get(&self, twin: TwinRef<'_>, attribute: &Attribute) -> bool {
+        self.catalog.formulas().named(&attribute.formula).is_none_or(|formula| {
+            formula.document.selects(DeviceId::to_message(twin.id()), twin.kind(), twin.name(), twin.labels())
+        })
     }
 
     pub(crate) fn lacks_gateway(&self, twin: TwinRef<'_>) -> bool {

@@ -140,6 +140,7 @@ impl ShardState {
             is_retired: true,
             stale_after_s: fact.stale_after_s.clone(),
             binding: fact.binding.clone(),
+            properties: fact.properties.clone(),
             ..twin.life()
         };
         if !fact.references.is_empty() {

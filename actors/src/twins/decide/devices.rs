@@ -334,6 +334,7 @@ impl Decider<'_> {
             stale_after_s,
             binding: if has_moved { None } else { self.last_binding(number) },
             references: if has_moved { Default::default() } else { self.last_references(number) },
+            properties: if has_moved { Default::default() } else { self.last_properties(number) },
         };
         let position = self.push(fact::Fact::DeviceRetired(retired));
         self.touched.remove(&number);

@@ -1,16 +1,17 @@
-//! Stores the newest results of formulas in twins, and records the references by which totals find their past members.
+//! Stores the newest results of formulas in twins, and records the references and properties that their past needs.
 
 use std::collections::BTreeMap;
 
 use kvarter_control::resolve;
 
+use crate::formula::value_code;
 use crate::message::{self, Failure, FailureReason, shard_reply::Reply};
 use crate::metering::{BUILDING, UPSTREAM};
 use crate::twins::decide::Decider;
 use crate::twins::reading::ReadingMark;
 use crate::twins::state::desired_values::{DesiredValue, Place};
 use crate::version::FORMULAS_VERSION;
-use crate::{Attribute, AttributeNumber, Class, DeviceNumber, TwinRef};
+use crate::{Attribute, AttributeNumber, Class, DeviceNumber, Kind, TwinRef, ValueType};
 
 impl Decider<'_> {
     /// Skips devices that are gone, and attributes that no formula has any more.
@@ -108,10 +109,23 @@ impl Decider<'_> {
         has_past.then(|| self.push(message::fact::Fact::DesiredChanged(changed)))
     }
 
+    /// The properties of a device that is being retired, with which formulas go on computing its past.
+    pub(super) fn last_properties(&self, device: DeviceNumber) -> BTreeMap<u32, f64> {
+        let Some((twin, kind)) = self.retiring_device(device) else { return BTreeMap::new() };
+        let is_kept = |it: &&Attribute| it.property && it.value_type != ValueType::Text && !it.is_personal();
+        let code = |it: &Attribute| Some((it.number.to_message(), value_code(twin.value(it)?.as_ref())?));
+        kind.attributes.iter().filter(is_kept).filter_map(code).collect()
+    }
+
+    /// `None` for other twins than devices, and while the cluster keeps no past for formulas.
+    fn retiring_device(&self, device: DeviceNumber) -> Option<(TwinRef<'_>, &Kind)> {
+        let (twin, kind) = self.device_with_kind(device)?;
+        (kind.class == Class::Device && self.catalog.knows(FORMULAS_VERSION)).then_some((twin, kind))
+    }
+
     /// The targets of the references of a device that is being retired.
     pub(super) fn last_references(&self, device: DeviceNumber) -> BTreeMap<String, String> {
-        let found = self.device_with_kind(device).filter(|(_, kind)| kind.class == Class::Device);
-        let Some((twin, kind)) = found.filter(|_| self.catalog.knows(FORMULAS_VERSION)) else { return BTreeMap::new() };
+        let Some((twin, kind)) = self.retiring_device(device) else { return BTreeMap::new() };
         let properties = twin.references(kind).filter(|(reference, _)| reference.property);
         let of_meters =
             [BUILDING, UPSTREAM].into_iter().filter_map(|key| Some((key.to_owned(), twin.target(kind, key)?)));

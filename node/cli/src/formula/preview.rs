@@ -9,7 +9,7 @@ use kvarter_kit::time;
 use serde_json::Value as Json;
 
 use super::inputs::quantity;
-use super::{devices, one_line, result};
+use super::{devices, emptiness, one_line, result};
 use crate::json;
 use crate::table::Table;
 
@@ -46,6 +46,7 @@ pub(super) async fn show(asked: Formula, client: &Client, output: Output) -> any
             preview.raised_count, preview.checked_count
         ))?;
     }
+    preview.empty_selections.iter().try_for_each(|selection| output.line(emptiness(selection)))?;
     Ok(output.line("nothing is stored")?)
 }
 
@@ -98,6 +99,7 @@ fn to_json(preview: &FormulaPreview) -> Json {
     };
     json::fields!(preview: device_count, raised_count, checked_count;
         "attribute": preview.attribute.as_ref().map(json::attribute),
+        "warnings": Vec::from_iter(preview.empty_selections.iter().map(emptiness)),
         "begin_time": json::time(preview.begin_time.as_ref()),
         "end_time": json::time(preview.end_time.as_ref()),
         "devices": preview.devices.iter().map(device).collect::<Vec<_>>())

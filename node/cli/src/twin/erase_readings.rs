@@ -13,12 +13,13 @@ use crate::erase::late_nodes;
 use crate::json::{self, fields};
 
 /// The places that an erasure does not reach.
-const REMAINS: [&str; 6] = [
+const REMAINS: [&str; 7] = [
     "backups, until those from before the files are clean have expired. A restore repeats the erasure once a backup has it",
     "delivered files, in the connector's `done/` and its other folders, and the files that people have imported",
     "archives of the feed, exports, and earlier versions of objects if the store of `history.copy_to` keeps them",
     "publishers' targets, unless the publisher still runs with the same selection and its target acts on the withdrawal",
     "published data sets, sent reports, alarms, and what services have learnt from the readings",
+    "the hourly summaries of released totals, from which somebody who may read all other members can work out this one's use",
     "the device's labels, its meter exchanges with their counts, and its desired values and commands",
 ];
 

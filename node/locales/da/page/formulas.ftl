@@ -2,7 +2,7 @@ page-formulas-new = Ny formel
 page-formulas-none = Ingen formler endnu
 page-formulas-none-hint = En formel beregner en værdi eller en alarm ud fra andre værdier, for eksempel det samlede forbrug på en bygnings målere.
 page-formulas-not-found = Formlen findes ikke, eller du må ikke se den.
-page-formulas-problem = Formlen har ingen resultater:
+page-formulas-problem = Formlen får ingen nye resultater:
 page-formulas-remove-question = Fjern { $title }?
 page-formulas-remove-consequence = Dens resultater og alarmer forsvinder. De målinger, som den bruger, bevares.
 page-formulas-released = Frigivet
@@ -42,6 +42,7 @@ page-formulas-attributes = Denne types værdier
 
 page-formulas-preview = Forhåndsvisning
 page-formulas-preview-hint = Vælg enhederne, og skriv en formel for at se dens resultater.
+page-formulas-empty-selection = Ingen enhed passer til { $labels }. Kontrollér stavningen samt store og små bogstaver.
 page-formulas-preview-mistake = Ret formlen for at se dens resultater.
 page-formulas-result-condition = Ja eller nej
 page-formulas-result-number = Et tal

@@ -4,7 +4,7 @@ page-formulas-new = New formula
 page-formulas-none = No formulas yet
 page-formulas-none-hint = A formula computes a value or an alarm from other values, such as the total use of a building’s meters.
 page-formulas-not-found = This formula does not exist, or you may not see it.
-page-formulas-problem = This formula has no results:
+page-formulas-problem = This formula gets no new results:
 page-formulas-remove-question = Remove { $title }?
 page-formulas-remove-consequence = Its results and its alarms disappear. The readings that it uses stay.
 # Those who may read a device may read its released result, also without the right to read the inputs.
@@ -50,6 +50,7 @@ page-formulas-attributes = The values of this kind
 
 page-formulas-preview = Preview
 page-formulas-preview-hint = Choose the devices and enter a formula to see its results.
+page-formulas-empty-selection = No device matches { $labels }. Check the spelling and the letter case.
 page-formulas-preview-mistake = Correct the formula to see its results.
 page-formulas-result-condition = Yes or no
 page-formulas-result-number = A number

@@ -5,6 +5,7 @@ mod draft;
 mod edits;
 mod preview;
 mod rights;
+mod selections;
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -47,7 +48,13 @@ impl FormulaService for TownFormulas {
         let (caller, request) = Caller::of(request)?;
         let asked = request.formula.ok_or_else(|| status::invalid("formula", "absent"))?;
         let catalog = change(&caller, |catalog| Box::pin(edits::put(&caller, &asked, catalog))).await?;
-        Ok(Response::new(to_public(&caller, &catalog, required(&catalog, &asked.name)?)))
+        let stored = required(&catalog, &asked.name)?;
+        let mut formula = to_public(&caller, &catalog, stored);
+        if let Ok(checked) = &stored.checked {
+            // The formula is stored, so a shard that does not answer must not make the call fail.
+            formula.empty_selections = selections::empty(&caller, checked).await.unwrap_or_default();
+        }
+        Ok(Response::new(formula))
     }
 
     async fn preview_formula(
@@ -208,6 +215,10 @@ fn not_found(name: &str) -> Status {
     status::not_found(format!("there is no formula `{name}`: see `kvarter formula list`"))
 }
 
+fn parent_of(district: &str) -> String {
+    if district.is_empty() { String::new() } else { format!("districts/{district}") }
+}
+
 fn to_public(caller: &Caller, catalog: &Catalog, StoredFormula { document, checked }: &StoredFormula) -> v1::Formula {
     let FormulaDocument { name, text, kind, district, labels, title, unit, severity, is_released, device, .. } =
         document.clone();
@@ -216,14 +227,15 @@ fn to_public(caller: &Caller, catalog: &Catalog, StoredFormula { document, check
         name,
         text,
         kind: if device.is_some() { String::new() } else { kind },
-        parent: if district.is_empty() { district } else { format!("districts/{district}") },
+        parent: parent_of(&district),
         labels: labels.into_iter().collect(),
         device: device.map(|device| DeviceName::in_full(&device.name)).unwrap_or_default(),
         title,
         unit,
         severity,
         released: is_released,
-        problem: checked.as_ref().err().map(ToString::to_string).unwrap_or_default(),
+        empty_selections: Vec::new(),
+        problem: checked.as_ref().map_or_else(ToString::to_string, |_| caller.formula_source().problem(document)),
         attribute: checked.as_ref().ok().map(|formula| with_summary(&formula.attribute)),
     }
 }

@@ -22,6 +22,10 @@ use crate::history::{HistoryQuery, PackedPeriod, PackedReading, Past, SeriesHist
 const SLICE_SAMPLES: usize = 1_000_000;
 /// A slice that turns out to have more samples is given up for a shorter one.
 const SLICE_SAMPLES_MAX: usize = 2 * SLICE_SAMPLES;
+/// The limit for a slice that cannot be shorter. Its samples take 720 MB.
+const HELD_SAMPLES_MAX: usize = 30_000_000;
+/// The length of the first slice for a page, which shows how often the inputs have readings.
+const PROBE_HOURS: usize = 3;
 /// A query has at most 10,000 periods, and windows reach back by up to 744 more hours.
 pub(super) const SLICE_HOURS_MAX: usize = 9_000;
 
@@ -33,6 +37,8 @@ pub(crate) struct Slices<'a> {
     rest: Range<i64>,
     /// The length of the next slice. `None`: nothing is known about the inputs yet.
     hours: Option<usize>,
+    /// How many results of each subject are wanted at most.
+    results_max: usize,
     is_linearizable: bool,
     /// What the histories of the inputs say beside their points.
     pub(crate) remarks: TwinHistory,
@@ -52,6 +58,7 @@ impl FormulaSource {
             subjects,
             rest: span,
             hours: None,
+            results_max: SLICE_SAMPLES,
             is_linearizable,
             remarks: TwinHistory::default(),
         }
@@ -87,6 +94,12 @@ impl FormulaSource {
 }
 
 impl Slices<'_> {
+    /// Makes the slices just long enough for a page with this many results of each subject.
+    pub(super) fn for_page(self, results: usize) -> Self {
+        // With a margin, the page is seldom a few results short of full, which would cost a further slice.
+        Self { hours: Some(PROBE_HOURS), results_max: results + results / 4, ..self }
+    }
+
     /// The next slice, and the results of each subject for it.
     pub(crate) async fn next(&mut self) -> Result<Option<(Range<i64>, Vec<Series>)>, Status> {
         Ok(self.next_inputs().await?.map(|(slice, inputs)| (slice, self.evaluation.past(self.subjects, &inputs))))
@@ -100,16 +113,22 @@ impl Slices<'_> {
         let mut hours = self.hours.unwrap_or_else(|| {
             hours_max(&self.inputs_for(self.rest.start..self.rest.end.min(self.rest.start + HOUR_US)))
         });
-        // Each slice reads the windows before it again, so a shorter slice would save little memory and cost much time.
+        // Each slice reads the windows before it again, so a much shorter slice would save little memory and cost much time.
         let reach_us = to_micros(self.evaluation.formula().program.reach());
-        let hours_min = usize::try_from(reach_us / HOUR_US).unwrap_or(0).max(1);
+        let hours_min = usize::try_from(reach_us / HOUR_US / 4).unwrap_or(0).max(1);
         loop {
             let slice = self.rest.start..self.rest.end.min(self.rest.start + hours.max(hours_min) as i64 * HOUR_US);
             hours = usize::try_from((slice.end - slice.start + HOUR_US - 1) / HOUR_US).unwrap_or(hours);
             let mut inputs = self.inputs_for(slice.clone());
-            let samples_max = if hours > hours_min { SLICE_SAMPLES_MAX } else { usize::MAX };
+            let samples_max = if hours > hours_min { SLICE_SAMPLES_MAX } else { HELD_SAMPLES_MAX };
             let filled = self.fill(&mut inputs, samples_max).await?;
             let count: usize = inputs.series.values().map(Vec::len).sum();
+            if filled.is_break() && hours <= hours_min {
+                return Err(status::limit(format!(
+                    "`{}` needs more than {HELD_SAMPLES_MAX} readings at once: shorten its windows, or select fewer devices",
+                    self.evaluation.formula().name()
+                )));
+            }
             if filled.is_break() {
                 // The series that have not been read are probably like the others.
                 let read = inputs.series.values().filter(|series| !series.is_empty()).count();
@@ -117,7 +136,9 @@ impl Slices<'_> {
                 continue;
             }
             self.fill_kept(&mut inputs).await?;
-            self.hours = Some((hours * SLICE_SAMPLES / count.max(1)).min(hours_max(&inputs)));
+            let samples = SLICE_SAMPLES.min(self.results_max * inputs.series.len());
+            let fitting_hours = if count == 0 { usize::MAX } else { hours * samples / count };
+            self.hours = Some(fitting_hours.min(hours_max(&inputs)));
             // History has nothing before its first time, so a query since the beginning need not go through the years.
             let first_us = self.remarks.first_time.map_or(slice.end, |first| microseconds(first) - DAY_US);
             self.rest.start = if count == 0 { slice.end.max(self.source.hour_begin_us(first_us)) } else { slice.end };
@@ -144,7 +165,7 @@ impl Slices<'_> {
             let take = |index: usize, SeriesHistory { history: page, packed }| {
                 let known = series[index].len();
                 if is_use {
-                    let has_existed = page.initial.is_some() || !page.erased_spans.is_empty();
+                    let has_existed = page.initial.is_some();
                     series[index]
                         .extend(has_existed.then(|| Sample::without_value(hours.begin_us, ResultQuality::Missing)));
                     series[index].extend(packed.periods().filter_map(|hour| hourly_use(&hour, trusts_standstill)));

@@ -15,14 +15,13 @@ use kvarter_formulas::{DeviceIndex, Evaluation};
 use tonic::Status;
 
 use super::inputs::SLICE_HOURS_MAX;
+use super::points::PAGE_RESULTS;
 use super::{FormulaSource, HistoryBuilder, Subjects};
 use crate::history::{HistoryQuery, Past, with_summary};
 
 /// The series of one batch have at most this many points together, which bounds its memory.
 const BATCH_POINTS: usize = 500_000;
 const BATCH_SERIES_MAX: usize = 512;
-/// As many as a page of a raw answer can have.
-const RAW_POINTS: usize = 10_000;
 
 /// The result of a formula on one device.
 struct Wanted {
@@ -108,6 +107,9 @@ impl FormulaSource {
         let span = builders.first().map(|first| first.needed_span()).unwrap_or_default();
         let span = span.start.max(EARLIEST_US)..span.end.min(self.now_us() + 1);
         let mut slices = self.slices(evaluation, subjects, span, is_linearizable);
+        if builders.first().is_some_and(|first| first.is_raw()) {
+            slices = slices.for_page(PAGE_RESULTS);
+        }
         while !builders.iter().all(|builder| builder.is_full())
             && let Some((slice, results)) = slices.next().await?
         {
@@ -162,7 +164,7 @@ impl ComputedSeries {
 
     fn batch_size(&self) -> usize {
         let HistoryQuery { is_raw, points_max, ref borders_us, from_us, until_us, .. } = self.query;
-        let mut points = if is_raw { RAW_POINTS } else { borders_us.len().max(points_max as usize).max(1) };
+        let mut points = if is_raw { PAGE_RESULTS } else { borders_us.len().max(points_max as usize).max(1) };
         let is_common = |term: &Term| matches!(term, Term::Total(total) if total.reference.is_none());
         let first = self.waiting.front().and_then(|first| self.catalog.formulas().named(&first.attribute.formula));
         // Each slice of time reads a file of imported years again, so a batch should have few enough devices for one slice.

@@ -13,7 +13,7 @@ use crate::api::timestamp;
 use crate::history::HistoryQuery;
 
 /// A raw answer continues on a further page after this many results.
-const PAGE_RESULTS: usize = 10_000;
+pub(super) const PAGE_RESULTS: usize = 10_000;
 
 /// Collects the answer to one query about the attribute of a formula, or about its count of missing members.
 pub(crate) struct HistoryBuilder {
@@ -86,7 +86,7 @@ impl HistoryBuilder {
         self.is_raw() && self.singles.len() > self.singles_max
     }
 
-    fn is_raw(&self) -> bool {
+    pub(super) fn is_raw(&self) -> bool {
         self.borders_us.is_empty()
     }
 

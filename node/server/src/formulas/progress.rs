@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::Catalog;
 use kvarter_actors::formula::{Formula, Formulas, Term};
+use kvarter_actors::{Catalog, FormulaDocument};
 use kvarter_cluster::MetaView;
 use prost::Message;
 use tokio::time::{Instant, sleep};
@@ -17,6 +17,8 @@ use crate::api::status;
 /// How long an erasure waits for the summaries of a total that was just released, and how often it looks.
 const SUMMARIES_WAIT_MAX: Duration = Duration::from_secs(3);
 const SUMMARIES_POLL: Duration = Duration::from_millis(100);
+/// A task that fails for this long has a problem. An election takes less time.
+const FAILING_MAX: Duration = Duration::from_secs(15);
 
 #[derive(Clone, PartialEq, Message)]
 pub(super) struct Progress {
@@ -36,6 +38,35 @@ pub(super) struct FormulaProgress {
     /// For a released total: the time up to which its summaries are kept.
     #[prost(int64, tag = "3")]
     pub(super) kept_until_us: i64,
+    /// Why the formula's task has been failing for a while. Empty if it works.
+    #[prost(string, tag = "4")]
+    pub(super) problem: String,
+}
+
+/// The progress of a formula's task, which outlasts the restarts of that task.
+pub(super) struct TaskProgress {
+    pub(super) stored: FormulaProgress,
+    failing_since: Option<Instant>,
+}
+
+impl TaskProgress {
+    pub(super) fn new(stored: FormulaProgress) -> Self {
+        Self { stored: FormulaProgress { problem: String::new(), ..stored }, failing_since: None }
+    }
+
+    /// Keeps the first cause, since each change of the problem is stored at once.
+    pub(super) fn on_failure(&mut self, cause: &str) {
+        if self.failing_since.get_or_insert_with(Instant::now).elapsed() >= FAILING_MAX
+            && self.stored.problem.is_empty()
+        {
+            cause.clone_into(&mut self.stored.problem);
+        }
+    }
+
+    pub(super) fn on_success(&mut self) {
+        self.failing_since = None;
+        self.stored.problem.clear();
+    }
 }
 
 impl Progress {
@@ -48,6 +79,12 @@ impl Progress {
 }
 
 impl FormulaSource {
+    /// Why the task of a formula keeps failing. Empty if it works.
+    pub(crate) fn problem(&self, document: &FormulaDocument) -> String {
+        let progress = Progress::of(&self.city.cluster().meta()).formulas.remove(&Formulas::document_key(document));
+        progress.unwrap_or_default().problem
+    }
+
     /// The released totals that have not stored the summaries of their past yet.
     pub(crate) fn storing_past<'a>(&self, catalog: &'a Catalog) -> impl Iterator<Item = &'a Formula> + use<'a> {
         let progress = Progress::of(&self.city.cluster().meta());

@@ -19,7 +19,7 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::Status;
 
-use super::progress::FormulaProgress;
+use super::progress::{FormulaProgress, TaskProgress};
 use super::{FormulaSource, Subjects, named_device};
 use crate::api::call_context::{DEADLINE_DEFAULT, own_context};
 use crate::api::{ask, route, status};
@@ -57,12 +57,12 @@ impl FormulaSource {
         &self,
         formula: Arc<Formula>,
         catalog: Arc<Catalog>,
-        progress: &watch::Sender<FormulaProgress>,
+        progress: &watch::Sender<TaskProgress>,
     ) -> Result<(), Status> {
         let began = Instant::now();
         // The first turn keeps all hours that are over, but a later one only those of devices with new results.
         let kept_until_us = self.hour_begin_us(self.now_us());
-        let before = progress.borrow().clone();
+        let before = progress.borrow().stored.clone();
         let shards = route::shards(&self.city);
         let mut positions = BTreeMap::new();
         let mut has_lost_entries = false;
@@ -92,15 +92,16 @@ impl FormulaSource {
         while began.elapsed() < HOUR && route::shards(&self.city) == shards {
             let turn = Instant::now();
             match runner.turn().await {
-                Ok(()) if runner.follower.has_backlog() => {}
+                Ok(()) if runner.follower.has_backlog() => progress.send_modify(TaskProgress::on_success),
                 Ok(()) => {
-                    progress.send_replace(FormulaProgress {
-                        revision,
-                        positions: runner.positions.clone(),
-                        kept_until_us,
-                    });
+                    let positions = runner.positions.clone();
+                    let stored = FormulaProgress { revision, positions, kept_until_us, problem: String::new() };
+                    progress.send_replace(TaskProgress::new(stored));
                 }
-                Err(error) => tracing::info!(formula = runner.name(), error = error.message(), "a formula has to wait"),
+                Err(error) => {
+                    tracing::info!(formula = runner.name(), error = error.message(), "a formula has to wait");
+                    progress.send_modify(|progress| progress.on_failure(error.message()));
+                }
             }
             sleep((turn.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
             runner.listen(&mut feeds).await?;

@@ -16,7 +16,7 @@ use tokio::task::JoinSet;
 use tokio::time::{Instant, sleep, timeout};
 
 use super::FormulaSource;
-use super::progress::{FormulaProgress, Progress};
+use super::progress::{Progress, TaskProgress};
 use crate::api::route;
 
 /// How soon a change of the leader is noticed.
@@ -28,15 +28,15 @@ const RESTART_BACKOFF: Backoff = Backoff { first: Duration::from_millis(200), ma
 struct Running {
     /// `None` while the results of a removed formula are cleared.
     formula: Option<Arc<Formula>>,
-    progress: watch::Sender<FormulaProgress>,
+    progress: watch::Sender<TaskProgress>,
     /// Dropping it ends the task.
     task: JoinSet<()>,
 }
 
-/// When the progress was last stored, and the revisions of the formulas that it had.
+/// When the progress was last stored, and the revision and the problem that each formula had in it.
 struct Saved {
     time: Instant,
-    revisions: Vec<u64>,
+    states: Vec<(u64, String)>,
 }
 
 impl FormulaSource {
@@ -57,7 +57,7 @@ impl FormulaSource {
     async fn run_tasks(&self) {
         let mut catalogs = self.city.catalog();
         let mut running = BTreeMap::<String, Running>::new();
-        let mut saved = Saved { time: Instant::now(), revisions: Vec::new() };
+        let mut saved = Saved { time: Instant::now(), states: Vec::new() };
         loop {
             let catalog = catalogs.borrow_and_update().clone();
             if catalog.formulas().is_empty() {
@@ -94,11 +94,12 @@ impl FormulaSource {
                 }
                 Some(mut known) => {
                     known.task.shutdown().await;
+                    known.progress.send_modify(TaskProgress::on_success);
                     known.progress
                 }
-                None => watch::Sender::new(
+                None => watch::Sender::new(TaskProgress::new(
                     Progress::of(&self.city.cluster().meta()).formulas.remove(&key).unwrap_or_default(),
-                ),
+                )),
             };
             let mut task = JoinSet::new();
             task.spawn(self.clone().keep(document.clone(), formula.cloned(), progress.clone()));
@@ -111,7 +112,7 @@ impl FormulaSource {
         self,
         document: FormulaDocument,
         formula: Option<Arc<Formula>>,
-        progress: watch::Sender<FormulaProgress>,
+        progress: watch::Sender<TaskProgress>,
     ) {
         let mut failures = 0;
         loop {
@@ -125,22 +126,30 @@ impl FormulaSource {
                 Ok(Ok(())) if formula.is_none() => return,
                 Ok(Ok(())) => {}
                 Ok(Err(error)) => {
-                    tracing::info!(formula = document.name, error = error.message(), "a formula starts again")
+                    tracing::info!(formula = document.name, error = error.message(), "a formula starts again");
+                    progress.send_modify(|progress| progress.on_failure(error.message()));
                 }
-                Err(_panic) => tracing::error!(formula = document.name, "the code for a formula has panicked"),
+                Err(_panic) => {
+                    tracing::error!(formula = document.name, "the code for a formula has panicked");
+                    progress.send_modify(|progress| progress.on_failure("its code has panicked: see the node's log"));
+                }
             }
             failures = if began.elapsed() > RESTART_BACKOFF.max { 1 } else { failures + 1 };
             sleep(RESTART_BACKOFF.delay(failures, self.city.cluster().ports().random.next_u64())).await;
         }
     }
 
-    /// Stores the progress at intervals, and at once for a new revision, for which a release waits.
+    /// Stores the progress at intervals, and at once for a new revision or problem, for which a release waits.
     async fn save(&self, running: &BTreeMap<String, Running>, saved: &mut Saved) {
-        let revisions: Vec<u64> = running.values().map(|it| it.progress.borrow().revision).collect();
-        if running.is_empty() || saved.time.elapsed() < SAVE_INTERVAL && saved.revisions == revisions {
+        let state = |running: &Running| {
+            let stored = &running.progress.borrow().stored;
+            (stored.revision, stored.problem.clone())
+        };
+        let states: Vec<_> = running.values().map(state).collect();
+        if running.is_empty() || saved.time.elapsed() < SAVE_INTERVAL && saved.states == states {
             return;
         }
-        let of_formula = |(key, running): (&String, &Running)| (key.clone(), running.progress.borrow().clone());
+        let of_formula = |(key, running): (&String, &Running)| (key.clone(), running.progress.borrow().stored.clone());
         let progress = Progress { formulas: running.iter().map(of_formula).collect() };
         let document = (Progress::DOCUMENT.to_owned(), Some(progress.encode_to_vec().into()));
         if progress != Progress::of(&self.city.cluster().meta())
@@ -148,6 +157,6 @@ impl FormulaSource {
         {
             return tracing::info!(%error, "the progress of formulas is stored later");
         }
-        *saved = Saved { time: Instant::now(), revisions };
+        *saved = Saved { time: Instant::now(), states };
     }
 }

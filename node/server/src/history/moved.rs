@@ -270,8 +270,11 @@ fn join(
     let now_us = city.cluster().ports().clock.now().0;
     let is_counter = subject.is_counter() && !query.is_raw;
     let (found, packed) = succession::search(rows, is_counter, |search| subject.find(&query, now_us, search))?;
-    let mut history =
-        TwinHistory { next_time: next_us.map(timestamp), stale_after_s, ..answer::history(&found, None, None) };
+    let mut history = TwinHistory {
+        next_time: found.next_us.or(next_us).map(timestamp),
+        stale_after_s,
+        ..answer::history(&found, None, None)
+    };
     for excerpt in excerpts {
         add_remarks(&mut history, excerpt.remarks);
     }

@@ -12,6 +12,9 @@ use super::span::Span;
 /// Devices or groups that a warning names.
 const NAMED_MAX: usize = 10;
 
+const MARKS_OF_FORMULAS: &str = "for a formula, `missing` can mean that a total has left out members, so the result may be too high or too low, \
+     and `estimated` that an hour was kept from before an edit";
+
 pub struct Remarks {
     /// For people, with the gaps.
     pub lines: Vec<String>,
@@ -33,6 +36,7 @@ struct Subject {
 pub(super) struct Totals {
     subjects: Vec<Subject>,
     marks: BTreeSet<String>,
+    has_formula: bool,
     remarks: TwinHistory,
 }
 
@@ -60,6 +64,7 @@ impl Totals {
     }
 
     pub(super) fn add_remarks(&mut self, history: TwinHistory) {
+        self.has_formula |= history.attribute.as_ref().is_some_and(|attribute| !attribute.formula.is_empty());
         self.remarks.add_remarks(history);
     }
 
@@ -73,6 +78,9 @@ impl Totals {
         let mut lines = vec![format!("{} of {subjects}, from {}", counted(rows, "row"), show(from))];
         for mark in Mark::ALL.into_iter().filter(|mark| self.marks.contains(mark.name())) {
             lines.push(format!("in rows with the mark `{}`, {}", mark.name(), mark.meaning()));
+        }
+        if self.has_formula && !self.marks.is_empty() {
+            lines.push(MARKS_OF_FORMULAS.to_owned());
         }
         if uncertain_count > 0 {
             lines.push(not_summarised(uncertain_count, "uncertain"));

@@ -102,6 +102,7 @@ pub(super) async fn preview(caller: &Caller, asked: &v1::Formula) -> Result<Form
     };
     Ok(FormulaPreview {
         mistake: None,
+        empty_selections: super::selections::empty(caller, &formula).await?,
         attribute: Some(with_summary(&formula.attribute)),
         device_count,
         begin_time: Some(timestamp(query.from_us)),

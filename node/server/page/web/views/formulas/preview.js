@@ -15,6 +15,7 @@ import { LeftOut, resultText } from "./formula.js";
  * @typedef {{
  *   formula: import("./formula.js").Formula, mistake?: {problem: string, begin?: number, end?: number}, attribute: Attribute, deviceCount?: number,
  *   beginTime: string, endTime: string, devices?: DevicePreview[], raisedCount?: number, checkedCount?: number,
+ *   emptySelections?: {labels: Record<string, string>}[],
  * }} Preview The answer, with the `formula` that it is about.
  */
 
@@ -51,9 +52,14 @@ export function Mistake({ preview }) {
     <p class="error" lang="en">${withCode(problem)}</p>`;
 }
 
+/** @param {Record<string, string>} labels */
+function labelsText(labels) {
+  return Object.entries(labels).map(([key, value]) => `${key} = ${value}`).join(", ");
+}
+
 /** @param {{preview: Preview}} props */
 function Week({ preview }) {
-  const { formula, attribute, devices = [], deviceCount = 0, raisedCount = 0, checkedCount = 0 } = preview;
+  const { formula, attribute, devices = [], deviceCount = 0, raisedCount = 0, checkedCount = 0, emptySelections = [] } = preview;
   const known = useDevices(devices.map(({ name }) => short(name)));
   const [chosenName, choose] = useState("");
   const chosen = devices.find(({ name }) => name === chosenName) ?? devices.at(0);
@@ -71,6 +77,7 @@ function Week({ preview }) {
   </tr>`;
   return html`
     <p role="status"><strong>${resultText(attribute)}</strong> · ${t("devices-count", { count: deviceCount })}</p>
+    ${emptySelections.map(({ labels }) => html`<p class="notice warning">${t("formulas-empty-selection", { labels: labelsText(labels) })}</p>`)}
     ${chosen && html`
       <h3>${titleOf(chosen)} · ${week}</h3>
       ${chosen.history?.points
