@@ -13,7 +13,7 @@ use kvarter_actors::{Catalog, FeedEntry, FormulaDocument, ValueRef, is_trusted_b
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_control::Time;
 use kvarter_conventions::district_of_short;
-use kvarter_conventions::time::{DAY_US, HOUR, SECOND_US};
+use kvarter_conventions::time::{DAY_US, HOUR, SECOND_US, to_micros};
 use kvarter_formulas::{DeviceIndex, Follower, Job, KeptHours, Outbox, Parcel, PastChange};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
@@ -24,10 +24,12 @@ use super::{FormulaSource, Subjects, named_device};
 use crate::api::call_context::{DEADLINE_DEFAULT, own_context};
 use crate::api::{ask, route, status};
 
-/// The pause after a turn is this many times as long as the turn, within the next two limits, so that a large formula leaves
-/// the processor to readings. The shortest lets a result follow its input within a second.
+/// The turns of all formulas begin together at this interval, which lets a result follow its input within a second. A shard
+/// then commits their results in one batch, and a commit costs more than computing a sum of 10,000 members.
+const TURN_INTERVAL: Duration = Duration::from_millis(600);
+/// The pause after a turn is at least this many times as long as the turn, up to the next limit, so that a large formula
+/// leaves the processor to readings.
 const PAUSE_FACTOR: u32 = 4;
-const PAUSE_MIN: Duration = Duration::from_millis(600);
 const PAUSE_MAX: Duration = Duration::from_secs(30);
 /// Feeds are read only for this long before each turn, since waking up for every entry would cost more than the results.
 const LISTENING: Duration = Duration::from_millis(20);
@@ -103,10 +105,15 @@ impl FormulaSource {
                     progress.send_modify(|progress| progress.on_failure(error.message()));
                 }
             }
-            sleep((turn.elapsed() * PAUSE_FACTOR).clamp(PAUSE_MIN, PAUSE_MAX)).await;
+            sleep((turn.elapsed() * PAUSE_FACTOR).clamp(self.until_common_turn(), PAUSE_MAX)).await;
             runner.listen(&mut feeds).await?;
         }
         Ok(())
+    }
+
+    fn until_common_turn(&self) -> Duration {
+        let since_last_us = self.now_us().rem_euclid(to_micros(TURN_INTERVAL));
+        TURN_INTERVAL - Duration::from_micros(since_last_us.unsigned_abs())
     }
 
     /// Waits while a shard is unavailable, so that the devices of other shards go on getting results.
@@ -114,7 +121,7 @@ impl FormulaSource {
         let entries = stream::unfold(self.city.feed(shard, LogIndex(after)), move |mut feed| async move {
             loop {
                 match feed.next().await {
-                    Err(failure) if failure.reason() == FailureReason::NotLeader => sleep(PAUSE_MIN).await,
+                    Err(failure) if failure.reason() == FailureReason::NotLeader => sleep(TURN_INTERVAL).await,
                     entries => return Some(((shard, entries), feed)),
                 }
             }
@@ -141,7 +148,7 @@ impl Runner<'_> {
                 self.positions.insert(shard.0, entry.index.0);
             }
             if entries.last().is_some_and(|last| last.facts.time_us < began_us) {
-                deadline = (Instant::now() + LISTENING).min(began + PAUSE_MIN);
+                deadline = (Instant::now() + LISTENING).min(began + TURN_INTERVAL);
             }
         }
         Ok(())
