@@ -137,7 +137,7 @@ impl Slices<'_> {
             }
             self.fill_kept(&mut inputs).await?;
             let samples = SLICE_SAMPLES.min(self.results_max * inputs.series.len());
-            let fitting_hours = if count == 0 { usize::MAX } else { hours * samples / count };
+            let fitting_hours = (hours * samples).checked_div(count).unwrap_or(usize::MAX);
             self.hours = Some(fitting_hours.min(hours_max(&inputs)));
             // History has nothing before its first time, so a query since the beginning need not go through the years.
             let first_us = self.remarks.first_time.map_or(slice.end, |first| microseconds(first) - DAY_US);
