@@ -301,12 +301,17 @@ async fn an_mqtt_broker_gets_revisions_and_an_ngsi_ld_broker_only_current_values
     town.enrol("--yes").await;
     let server = town.start_server("kv1");
     town.wait_until("the publishers", || server.log().matches("has sent the current values").count() == 2).await;
+    // The first two levels are from different days, and their times are whole seconds.
+    let earlier = Timestamp::from_second(ago(27).as_second()).unwrap();
     let expect_revised = async |cause: &str, level: f64| {
+        let at = |time: &Json| time.as_str().unwrap().parse::<Timestamp>().unwrap();
+        // Revisions of other times may follow in any order.
         let last = || {
             let recording = std::fs::read_to_string(town.path("recording")).ok()?;
-            serde_json::from_str::<Json>(recording.lines().last()?).ok()
+            let mut revisions = recording.lines().filter_map(|line| serde_json::from_str::<Json>(line).ok());
+            revisions.rfind(|it| at(&it["begin"]) <= earlier && earlier < at(&it["end"]))
         };
-        // Changes that follow each other within a second share one revision, which then has later levels too.
+        // Changes that follow each other within a second may share one revision, which then has later levels too.
         let is_expected = |it: Json| it["cause"] == cause && levels_in(&it)[0] == level;
         town.wait_until(&format!("the revision to {level}"), || last().is_some_and(is_expected)).await;
     };
@@ -315,7 +320,6 @@ async fn an_mqtt_broker_gets_revisions_and_an_ngsi_ld_broker_only_current_values
         Vec::from_iter(state.entities.iter().map(|entity| entity["fillingLevel"]["value"].as_f64().unwrap()))
     };
 
-    let earlier = ago(3);
     deliver_level(cluster, "street", "first", earlier, 0.125).await;
     town.wait_until("the first level", || shown() == [0.125]).await;
     deliver_level(cluster, "street", "second", ago(2), 0.25).await;
