@@ -24,6 +24,7 @@ pub use self::outbox::{Outbox, Parcel};
 use crate::device::TwinAddress;
 use crate::directory::{DeviceIndex, Directory};
 use crate::evaluation::{CommonTotals, Evaluation, pending_after_us};
+use crate::kept::CorrectedSpan;
 use crate::sample::{ResultQuality, Sample};
 
 /// An alarm's condition that was over when its readings arrived stays in the twin this long, so that the service `alarms`
@@ -91,6 +92,13 @@ pub struct Job {
     /// For a released total: the time from which its summaries have to be kept again before the job is completed.
     pub keeps_from_us: Option<i64>,
     change: Change,
+}
+
+impl Job {
+    /// The times at which its inputs have been corrected.
+    pub fn corrected(&self) -> CorrectedSpan {
+        self.change.corrected
+    }
 }
 
 impl Follower {

@@ -45,6 +45,26 @@ struct Spread {
     duration_us: i64,
 }
 
+/// The first and the last time of readings that came late, or were replaced or undone.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct CorrectedSpan {
+    pub(crate) first_us: i64,
+    pub(crate) last_us: i64,
+}
+
+impl CorrectedSpan {
+    pub(crate) const NONE: Self = Self { first_us: i64::MAX, last_us: i64::MIN };
+
+    pub(crate) fn joined(self, other: Self) -> Self {
+        Self { first_us: self.first_us.min(other.first_us), last_us: self.last_us.max(other.last_us) }
+    }
+
+    /// Whether it bears on the hour that ends at `end_us`. A count bears on the hours before and after it.
+    pub(crate) fn has_hour(self, end_us: i64) -> bool {
+        self.first_us <= end_us && end_us - HOUR_US <= self.last_us
+    }
+}
+
 /// What history has of one device's released total, for some days.
 #[derive(Debug, Default)]
 pub struct KeptHours {
@@ -166,6 +186,11 @@ impl HourSummary {
     pub(crate) fn outweighs(&self, kept: &Self, are_exact: bool) -> bool {
         let has_more = self.inputs > kept.inputs || self.inputs == kept.inputs && are_exact;
         has_more && self.missing <= kept.missing && self.quality <= kept.quality.max(ResultQuality::Estimated)
+    }
+
+    /// The summary after a correction that it cannot follow, since the hour has lost other inputs.
+    pub(crate) fn outdated(self) -> Self {
+        Self { quality: self.quality.max(ResultQuality::Estimated), ..self }
     }
 
     /// Samples that have the same summary as the hour that ends at `end_us` had. They count as estimates if `formula` has

@@ -24,6 +24,6 @@ pub use device::{Device, TwinAddress};
 pub use directory::{DeviceIndex, Directory};
 pub use evaluation::{Evaluation, Inputs, Need};
 pub use follower::{Follower, Job, Outbox, Parcel, PastChange};
-pub use kept::KeptHours;
+pub use kept::{CorrectedSpan, KeptHours};
 pub use sample::{ResultQuality, Sample};
 pub use series::{Hours, Series};

@@ -194,15 +194,18 @@ fn devices(formula: &Formula) -> String {
     if !formula.device.is_empty() {
         return short(&formula.device);
     }
-    let district = formula.parent.strip_prefix("districts/").map(|district| format!(" in {district}"));
     let labels = formula.labels.iter().map(|(key, value)| format!(" with {key}={value}"));
-    format!("each {}{}", formula.kind, district.into_iter().chain(labels).collect::<String>())
+    format!("each {}{}", kind_in(&formula.kind, &formula.parent), labels.collect::<String>())
+}
+
+/// Such as `pump in quay`, or only the kind if `parent` names no district.
+fn kind_in(kind: &str, parent: &str) -> String {
+    parent.strip_prefix("districts/").map_or_else(|| kind.to_owned(), |district| format!("{kind} in {district}"))
 }
 
 fn emptiness(EmptySelection { kind, parent, labels }: &EmptySelection) -> String {
-    let district = parent.strip_prefix("districts/").map(|district| format!(" in {district}")).unwrap_or_default();
     let labels = Vec::from_iter(labels.iter().map(|(key, value)| format!("{key}={value}"))).join(" and ");
-    format!("warning: no {kind}{district} has {labels} now; check the spelling and the letter case")
+    format!("warning: no {} has {labels} now; check the spelling and the letter case", kind_in(kind, parent))
 }
 
 fn result(formula: &Formula) -> String {

@@ -21,6 +21,7 @@ use prost::Message as _;
 
 pub(crate) use self::loading::{Subjects, named_device};
 pub(crate) use self::points::HistoryBuilder;
+pub(crate) use self::progress::Progress;
 use crate::history::History;
 
 /// Where formulas find their inputs.

@@ -243,6 +243,35 @@ async fn a_town_with_only_imported_readings_can_release_a_total_and_erase_a_memb
 }
 
 #[tokio::test(flavor = "multi_thread")]
+async fn a_released_total_marks_an_erased_hour_whose_other_inputs_are_corrected() {
+    let town = Town::start(ProcessCluster::single().await).await;
+    let cluster = &town.cluster;
+    let flats = ["a", "b", "c", "d", "e", "f"];
+    for flat in &flats[2..] {
+        cluster.register(&format!("quay/{flat}"), "heat_meter").await;
+    }
+    town.deliver("1.csv", &flats, 0..8, |_, _| 1).await;
+    cluster.command(&["formula", "put", "heat", "--device", "quay/zone", "sum(use(energy) of heat_meter)"]).await;
+    cluster.command(&["formula", "put", "twice", "--device", "quay/zone", "heat * 2"]).await;
+    cluster.command(&["formula", "release", "heat"]).await;
+    cluster.command(&["twin", "erase-readings", "quay/a", "--all", "--yes"]).await;
+    let estimated = async || {
+        let since = town.time(0).to_string();
+        let csv = cluster
+            .command(&["twin", "history", "quay/zone", "heat", "--csv", "--by", "hour", "--since", &since])
+            .await;
+        Vec::from_iter(csv.lines().skip(1).take(8).map(|row| row.contains("estimated")))
+    };
+    assert_eq!(estimated().await, [false; 8]);
+
+    town.deliver("2.csv", &["b"], 4..5, |_, _| 9).await;
+    cluster.eventually("the hour has its mark", async || estimated().await[4].then_some(())).await;
+    assert_eq!(estimated().await[..3], [false; 3]);
+    assert_eq!(town.hours("quay/zone", "heat").await[..8], [6.0; 8]);
+    assert_eq!(town.hours("quay/zone", "twice").await[..8], [12.0; 8]);
+}
+
+#[tokio::test(flavor = "multi_thread")]
 async fn a_schedule_guards_the_members_of_its_formula_and_trusts_it_only_with_all_inputs() {
     let cluster = ProcessCluster::single().await;
     let run = async |command: &str| cluster.command(&Vec::from_iter(command.split(' '))).await;
@@ -267,6 +296,13 @@ async fn a_schedule_guards_the_members_of_its_formula_and_trusts_it_only_with_al
         cluster.eventually(state, is_so).await;
     };
     has_state("on").await;
+    run("twin register quay/silent --kind flood_level").await;
+    let put =
+        ["schedule", "put", "quay/other", "--device", "pump", "--set", "speed=1", "--dry-run", "--json", "--when"];
+    let preview = cluster.command(&[&put[..], &["a.currentLevel > silent.currentLevel"]].concat()).await;
+    let preview: serde_json::Value = serde_json::from_str(&preview).unwrap();
+    let mut warnings = preview["warnings"].as_array().unwrap().iter();
+    assert!(warnings.any(|it| it["subject"] == "quay/silent" && it["attribute"] == "currentLevel"), "{preview}");
     run("twin move quay/a --to quay/first --yes").await;
     assert!(run("schedule get quay/drain").await.contains("b.currentLevel - first.currentLevel >= 1"));
 

@@ -1,7 +1,8 @@
 //! Decides which hours of a released total come from its kept summaries, and what it has to keep.
 //!
 //! An hour is computed from its inputs like that of any formula, until one of them is erased or may have expired. From then
-//! on its summary counts, and only a result from at least as many inputs replaces that.
+//! on its summary counts, and only a result from at least as many inputs replaces that. Any other correction of the hour makes
+//! its summary an estimate.
 
 use std::collections::BTreeSet;
 use std::ops::Range;
@@ -12,7 +13,7 @@ use kvarter_conventions::time::{DAY_US, HOUR_US, to_micros};
 use super::past::Pass;
 use super::{Evaluation, Inputs, Need};
 use crate::directory::DeviceIndex;
-use crate::kept::HourSummary;
+use crate::kept::{CorrectedSpan, HourSummary};
 use crate::sample::Sample;
 use crate::series::{self, Hours, NEIGHBOUR_MAX_US, Series};
 
@@ -28,17 +29,21 @@ impl LostSpans {
 impl Evaluation {
     /// The new rows of the kept summaries of each of `subjects`, with their times. They cover the whole hours for which
     /// `inputs` has results.
-    pub fn rows_to_keep(&self, subjects: &[DeviceIndex], mut inputs: Inputs) -> Vec<(DeviceIndex, i64, String)> {
+    pub fn rows_to_keep(
+        &self,
+        subjects: &[(DeviceIndex, CorrectedSpan)],
+        mut inputs: Inputs,
+    ) -> Vec<(DeviceIndex, i64, String)> {
         let formula = self.formula();
         let is_hourly = formula.program.is_hourly;
         let Range { start, end } = inputs.results;
         let ends_us = if is_hourly { start..end } else { start + HOUR_US..end + 1 };
         let hours = Hours::ending_in(&(ends_us.start..ends_us.end.min(inputs.now_us + 1)), inputs.offset_us);
         let key = |subject: &DeviceIndex| (*subject, formula.document.kept_series());
-        let kept: Vec<_> = subjects.iter().filter_map(|it| Some((*it, inputs.kept.remove(&key(it))?))).collect();
+        let kept: Vec<_> = subjects.iter().filter_map(|it| Some((*it, inputs.kept.remove(&key(&it.0))?))).collect();
         let mut pass = Pass::new(self, &inputs);
         let mut rows = Vec::new();
-        for (subject, mut kept) in kept {
+        for ((subject, corrected), mut kept) in kept {
             let needs = self.needs_of(formula, subject, &inputs);
             let lost = self.lost_spans(formula, &needs, &inputs);
             let results = pass.computed(formula, subject);
@@ -49,6 +54,8 @@ impl Evaluation {
                 let old = kept.hour(end_us).filter(|_| lost.has_hour(end_us));
                 if old.is_none_or(|old| new.is_some_and(|new| new.outweighs(&old, are_exact))) {
                     kept.set_hour(end_us, new);
+                } else if corrected.has_hour(end_us) {
+                    kept.set_hour(end_us, old.map(HourSummary::outdated));
                 }
             }
             rows.extend(kept.changed_rows().map(|(time_us, text)| (subject, time_us, text)));

@@ -10,6 +10,7 @@ use kvarter_conventions::time::{DAY_US, EARLIEST_US};
 use super::Follower;
 use crate::device::TwinAddress;
 use crate::directory::DeviceIndex;
+use crate::kept::CorrectedSpan;
 use crate::sample::{ResultQuality, Sample};
 use crate::series::NEIGHBOUR_MAX_US;
 
@@ -26,12 +27,26 @@ pub(super) struct Change {
     pub(super) cause: Option<HistoryChangeCause>,
     /// Whether all of it comes from people's imports.
     pub(super) is_imported: bool,
+    pub(super) corrected: CorrectedSpan,
 }
 
 impl Change {
-    pub(super) const NONE: Self = Self { first_us: i64::MAX, last_us: i64::MIN, cause: None, is_imported: true };
-    pub(super) const WHOLE_PAST: Self =
-        Self { first_us: EARLIEST_US, last_us: i64::MAX, cause: Some(HistoryChangeCause::Revised), is_imported: false };
+    pub(super) const NONE: Self =
+        Self { first_us: i64::MAX, last_us: i64::MIN, cause: None, is_imported: true, corrected: CorrectedSpan::NONE };
+    pub(super) const WHOLE_PAST: Self = Self {
+        first_us: EARLIEST_US,
+        last_us: i64::MAX,
+        cause: Some(HistoryChangeCause::Revised),
+        is_imported: false,
+        corrected: CorrectedSpan::NONE,
+    };
+
+    /// A change of stored readings from `first_us` to `last_us`.
+    fn of_readings(first_us: i64, last_us: i64, cause: Option<HistoryChangeCause>, is_imported: bool) -> Self {
+        let is_correction = cause.is_some_and(|cause| cause != HistoryChangeCause::Erased);
+        let corrected = if is_correction { CorrectedSpan { first_us, last_us } } else { CorrectedSpan::NONE };
+        Self { first_us, last_us, cause, is_imported, corrected }
+    }
 
     pub(super) fn add(&mut self, other: Self) {
         let rank = |cause: &HistoryChangeCause| CAUSES.iter().position(|known| known == cause);
@@ -39,12 +54,13 @@ impl Change {
         self.last_us = self.last_us.max(other.last_us);
         self.cause = self.cause.into_iter().chain(other.cause).max_by_key(rank);
         self.is_imported &= other.is_imported;
+        self.corrected = self.corrected.joined(other.corrected);
     }
 
     /// Includes the `hours` that have got their results.
     pub(super) fn with_hours(mut self, hours: RangeInclusive<i64>) -> Self {
         let is_imported = self.is_imported && self != Self::NONE;
-        self.add(Self { first_us: *hours.start(), last_us: *hours.end(), cause: None, is_imported });
+        self.add(Self { first_us: *hours.start(), last_us: *hours.end(), is_imported, ..Self::NONE });
         self
     }
 
@@ -108,12 +124,8 @@ impl Follower {
         }
         let time_us = reading.observed_us;
         let is_of_past = mark.is_late() || mark.is_correction() || mark.is_restored();
-        let mut change = Change {
-            first_us: time_us,
-            last_us: time_us,
-            cause: is_of_past.then_some(HistoryChangeCause::Revised),
-            is_imported: mark.is_imported() && !mark.is_delivered(),
-        };
+        let cause = is_of_past.then_some(HistoryChangeCause::Revised);
+        let mut change = Change::of_readings(time_us, time_us, cause, mark.is_imported() && !mark.is_delivered());
         if let Some(index) = index.filter(|_| !mark.is_late()) {
             let last = directory.device(index).value(attribute);
             let is_measured = || {
@@ -168,29 +180,33 @@ impl Follower {
     fn on_history_changed(&mut self, shard: u32, changed: &message::HistoryChanged) {
         let directory = &self.evaluation.directory;
         let cause = Some(changed.cause()).filter(|cause| CAUSES.contains(cause)).or(Some(HistoryChangeCause::Revised));
-        let change =
-            Change { first_us: changed.first_us, last_us: changed.last_us, cause, is_imported: changed.is_imported };
-        // The summaries of a released total change a moment after its inputs, and it announces that.
-        let is_kept_input = |number: AttributeNumber| {
-            let is_kept = |input: &Input| input.formula.as_ref().is_some_and(|it| it.document.is_released);
-            directory
-                .formula
-                .program
-                .has(|term| term.input().is_some_and(|it| it.attribute.number == number && is_kept(it)))
-        };
-        let is_input = |index: DeviceIndex| {
+        let change = Change::of_readings(changed.first_us, changed.last_us, cause, changed.is_imported);
+        let is_kept = |input: &Input| input.formula.as_ref().is_some_and(|it| it.document.is_released);
+        let change_of = |index: DeviceIndex| {
             let device = directory.device(index);
             let attributes =
                 changed.attributes.iter().filter_map(|name| directory.kind_of(device)?.attribute_named(name));
-            attributes.map(|it| it.number).any(|number| directory.reads(device, number) || is_kept_input(number))
+            let mut numbers = attributes.map(|it| it.number);
+            if numbers.clone().any(|number| directory.reads(device, number)) {
+                return Some(change);
+            }
+            // The summaries of a released total change a moment after its inputs, and it announces that.
+            let is_kept_input = |number: AttributeNumber| {
+                let is_it = |it: &Input| it.kind == device.life.kind && it.attribute.number == number && is_kept(it);
+                directory.formula.program.has(|term| term.input().is_some_and(is_it))
+            };
+            numbers.any(is_kept_input).then_some(Change { corrected: CorrectedSpan::NONE, ..change })
         };
         for address in changed.devices.iter().map(|number| TwinAddress { shard, number: *number }) {
-            if directory.at_address(address).map_or_else(|| self.outdated.contains_key(&address), is_input) {
+            let unread = || self.outdated.contains_key(&address).then_some(change);
+            if let Some(change) = directory.at_address(address).map_or_else(unread, change_of) {
                 self.changes.entry(address).or_insert(Change::NONE).add(change);
             }
         }
-        for index in changed.absent.iter().filter_map(|twin| directory.with_id(twin.id)).filter(|it| is_input(*it)) {
-            self.replaced.entry(index).or_insert(Change::NONE).add(change);
+        for index in changed.absent.iter().filter_map(|twin| directory.with_id(twin.id)) {
+            if let Some(change) = change_of(index) {
+                self.replaced.entry(index).or_insert(Change::NONE).add(change);
+            }
         }
     }
 

@@ -95,6 +95,18 @@ fn a_day_without_use_inside_a_file_is_shown_once_and_announced() {
 }
 
 #[test]
+fn a_twin_gets_the_last_result_of_a_file_whose_later_days_have_none() {
+    let mut town = Town::new("heat_meter", "1 / use(energy)");
+    town.meter("a/it", "school", &[1.0]);
+    town.now_us = hour(1);
+    let mut live = Live::new(town);
+    let file: Vec<_> = (2..=96).map(|it| (hour(it), if it <= 5 { 2.0 } else { 0.0 })).collect();
+    let facts = live.town.report("a/it", "energy", &file);
+    live.turn(&facts, hour(100));
+    assert_eq!(live.shown("a/it"), Some((hour(5), 0.5, Good)));
+}
+
+#[test]
 fn the_erasure_of_a_member_is_announced_for_its_sum() {
     let mut town = Town::new("building", super::SCHOOL_USE);
     town.register("a/school", "building");

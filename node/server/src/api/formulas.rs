@@ -31,7 +31,7 @@ use crate::api::caller::Caller;
 use crate::api::conversion::{timestamp, value};
 use crate::api::twins::batch;
 use crate::api::{name, status};
-use crate::formulas::Subjects;
+use crate::formulas::{Progress, Subjects};
 use crate::history::with_summary;
 
 /// Attempts to store a change while other changes of the meta group's documents conflict with it.
@@ -49,10 +49,13 @@ impl FormulaService for TownFormulas {
         let asked = request.formula.ok_or_else(|| status::invalid("formula", "absent"))?;
         let catalog = change(&caller, |catalog| Box::pin(edits::put(&caller, &asked, catalog))).await?;
         let stored = required(&catalog, &asked.name)?;
-        let mut formula = to_public(&caller, &catalog, stored);
+        let mut formula = to_public(stored, &caller.formula_source().progress());
         if let Ok(checked) = &stored.checked {
             // The formula is stored, so a shard that does not answer must not make the call fail.
-            formula.empty_selections = selections::empty(&caller, checked).await.unwrap_or_default();
+            match selections::empty(&caller, checked).await {
+                Ok(empty) => formula.empty_selections = empty,
+                Err(error) => tracing::info!(error = error.message(), "the selections of a formula are not checked"),
+            }
         }
         Ok(Response::new(formula))
     }
@@ -73,9 +76,8 @@ impl FormulaService for TownFormulas {
         let (caller, _) = Caller::of(request)?;
         let catalog = caller.catalog();
         let visible = catalog.formulas().all().filter(|stored| rights::may_list(caller.rights(), stored));
-        Ok(Response::new(ListFormulasResponse {
-            formulas: visible.map(|stored| to_public(&caller, &catalog, stored)).collect(),
-        }))
+        let progress = caller.formula_source().progress();
+        Ok(Response::new(ListFormulasResponse { formulas: visible.map(|it| to_public(it, &progress)).collect() }))
     }
 
     async fn remove_formula(
@@ -90,7 +92,7 @@ impl FormulaService for TownFormulas {
     async fn release_formula(&self, request: Request<ReleaseFormulaRequest>) -> Result<Response<v1::Formula>, Status> {
         let (caller, ReleaseFormulaRequest { name, released }) = Caller::of(request)?;
         let catalog = change(&caller, |catalog| Box::pin(edits::release(&caller, &name, released, catalog))).await?;
-        Ok(Response::new(to_public(&caller, &catalog, required(&catalog, &name)?)))
+        Ok(Response::new(to_public(required(&catalog, &name)?, &caller.formula_source().progress())))
     }
 
     async fn list_formula_inputs(
@@ -158,7 +160,7 @@ async fn inputs_of(
     catalog: &Arc<Catalog>,
     twin: &message::Twin,
 ) -> Result<FormulaInputs, Status> {
-    let public = Some(to_public(caller, catalog, required(catalog, formula.name())?));
+    let public = Some(to_public(required(catalog, formula.name())?, &caller.formula_source().progress()));
     let is_released = |term: &kvarter_actors::formula::Term| {
         term.input().and_then(|it| it.formula.as_ref()).is_some_and(|it| it.document.is_released)
     };
@@ -219,11 +221,11 @@ fn parent_of(district: &str) -> String {
     if district.is_empty() { String::new() } else { format!("districts/{district}") }
 }
 
-fn to_public(caller: &Caller, catalog: &Catalog, StoredFormula { document, checked }: &StoredFormula) -> v1::Formula {
+fn to_public(StoredFormula { document, checked }: &StoredFormula, progress: &Progress) -> v1::Formula {
     let FormulaDocument { name, text, kind, district, labels, title, unit, severity, is_released, device, .. } =
         document.clone();
     v1::Formula {
-        storing_past: is_released && caller.formula_source().storing_past(catalog).any(|it| it.name() == name),
+        storing_past: checked.is_ok() && progress.is_storing_past(document),
         name,
         text,
         kind: if device.is_some() { String::new() } else { kind },
@@ -235,7 +237,7 @@ fn to_public(caller: &Caller, catalog: &Catalog, StoredFormula { document, check
         severity,
         released: is_released,
         empty_selections: Vec::new(),
-        problem: checked.as_ref().map_or_else(ToString::to_string, |_| caller.formula_source().problem(document)),
+        problem: checked.as_ref().map_or_else(ToString::to_string, |_| progress.problem(document).to_owned()),
         attribute: checked.as_ref().ok().map(|formula| with_summary(&formula.attribute)),
     }
 }

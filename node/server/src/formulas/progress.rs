@@ -4,9 +4,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use kvarter_actors::formula::{Formula, Formulas, Term};
-use kvarter_actors::{Catalog, FormulaDocument};
-use kvarter_cluster::MetaView;
+use kvarter_actors::FormulaDocument;
+use kvarter_actors::formula::{Formulas, Term};
 use prost::Message;
 use tokio::time::{Instant, sleep};
 use tonic::Status;
@@ -21,7 +20,7 @@ const SUMMARIES_POLL: Duration = Duration::from_millis(100);
 const FAILING_MAX: Duration = Duration::from_secs(15);
 
 #[derive(Clone, PartialEq, Message)]
-pub(super) struct Progress {
+pub(crate) struct Progress {
     /// By the keys of the formulas' documents.
     #[prost(btree_map = "string, message", tag = "1")]
     pub(super) formulas: BTreeMap<String, FormulaProgress>,
@@ -72,26 +71,23 @@ impl TaskProgress {
 impl Progress {
     pub(super) const DOCUMENT: &str = "formula-progress";
 
-    /// A damaged document counts as none, and the runners then begin at the present.
-    pub(super) fn of(meta: &MetaView) -> Self {
-        Self::decode(meta.documents.get(Self::DOCUMENT).cloned().unwrap_or_default()).unwrap_or_default()
+    /// Why the task of a formula keeps failing. Empty if it works.
+    pub(crate) fn problem(&self, document: &FormulaDocument) -> &str {
+        self.formulas.get(&Formulas::document_key(document)).map_or("", |progress| &progress.problem)
+    }
+
+    /// Whether the formula is a released total that has not stored the summaries of its past yet.
+    pub(crate) fn is_storing_past(&self, document: &FormulaDocument) -> bool {
+        let kept = self.formulas.get(&Formulas::document_key(document));
+        document.is_released && kept.is_none_or(|kept| kept.revision != document.revision)
     }
 }
 
 impl FormulaSource {
-    /// Why the task of a formula keeps failing. Empty if it works.
-    pub(crate) fn problem(&self, document: &FormulaDocument) -> String {
-        let progress = Progress::of(&self.city.cluster().meta()).formulas.remove(&Formulas::document_key(document));
-        progress.unwrap_or_default().problem
-    }
-
-    /// The released totals that have not stored the summaries of their past yet.
-    pub(crate) fn storing_past<'a>(&self, catalog: &'a Catalog) -> impl Iterator<Item = &'a Formula> + use<'a> {
-        let progress = Progress::of(&self.city.cluster().meta());
-        catalog.formulas().valid().map(AsRef::as_ref).filter(move |Formula { document, .. }| {
-            let kept = progress.formulas.get(&Formulas::document_key(document));
-            document.is_released && kept.is_none_or(|kept| kept.revision != document.revision)
-        })
+    /// A damaged document counts as none, and the runners then begin at the present.
+    pub(crate) fn progress(&self) -> Progress {
+        let document = self.city.cluster().meta().documents.get(Progress::DOCUMENT).cloned();
+        Progress::decode(document.unwrap_or_default()).unwrap_or_default()
     }
 
     /// Fails unless each released total over devices of `kind` has stored the summaries of its past, which an erasure would
@@ -101,7 +97,9 @@ impl FormulaSource {
         let is_of_kind = |term: &Term| term.input().is_some_and(|input| input.kind == kind);
         loop {
             let catalog = self.city.catalog().borrow().clone();
-            let Some(behind) = self.storing_past(&catalog).find(|it| it.program.has(is_of_kind)) else { return Ok(()) };
+            let progress = self.progress();
+            let mut storing = catalog.formulas().valid().filter(|it| progress.is_storing_past(&it.document));
+            let Some(behind) = storing.find(|it| it.program.has(is_of_kind)) else { return Ok(()) };
             if Instant::now() >= deadline {
                 let name = behind.name();
                 return Err(status::limit(format!(
@@ -111,5 +109,24 @@ impl FormulaSource {
             }
             sleep(SUMMARIES_POLL).await;
         }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test(start_paused = true)]
+    async fn a_task_has_a_problem_only_while_it_keeps_failing_for_longer_than_an_election() {
+        let mut task = TaskProgress::new(FormulaProgress::default());
+        task.on_failure("no leader");
+        assert_eq!(task.stored.problem, "");
+        sleep(FAILING_MAX).await;
+        task.on_failure("too many readings");
+        task.on_failure("no leader");
+        assert_eq!(task.stored.problem, "too many readings");
+        task.on_success();
+        task.on_failure("no leader");
+        assert_eq!(task.stored.problem, "");
     }
 }

@@ -227,15 +227,16 @@ impl Runner<'_> {
     /// Stores the summaries of a released total that `jobs` have changed. They must be in history before the change is announced.
     async fn keep_summaries(&self, jobs: &[Job], now_us: i64) -> Result<(), Status> {
         let evaluation = self.follower.evaluation();
-        let mut starts: Vec<_> = jobs.iter().filter_map(|job| Some((job.keeps_from_us?, job.subject))).collect();
-        starts.sort_unstable();
+        let mut starts: Vec<_> = jobs.iter().filter_map(|job| Some((job.keeps_from_us?, job))).collect();
+        starts.sort_unstable_by_key(|(from_us, job)| (*from_us, job.subject));
         for batch in starts.chunk_by(|one, next| one.0 / DAY_US == next.0 / DAY_US).flat_map(|it| it.chunks(BATCH_JOBS))
         {
-            let subjects: Vec<_> = batch.iter().map(|(_, subject)| *subject).collect();
+            let subjects: Vec<_> = batch.iter().map(|(_, job)| job.subject).collect();
+            let corrected: Vec<_> = batch.iter().map(|(_, job)| (job.subject, job.corrected())).collect();
             let mut slices =
                 self.source.slices(evaluation, &subjects, self.source.hour_begin_us(batch[0].0)..now_us + 1, true);
             while let Some((_, inputs)) = slices.next_inputs().await? {
-                self.store_rows(evaluation.rows_to_keep(&subjects, inputs)).await?;
+                self.store_rows(evaluation.rows_to_keep(&corrected, inputs)).await?;
             }
         }
         Ok(())

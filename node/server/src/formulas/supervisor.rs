@@ -97,9 +97,9 @@ impl FormulaSource {
                     known.progress.send_modify(TaskProgress::on_success);
                     known.progress
                 }
-                None => watch::Sender::new(TaskProgress::new(
-                    Progress::of(&self.city.cluster().meta()).formulas.remove(&key).unwrap_or_default(),
-                )),
+                None => {
+                    watch::Sender::new(TaskProgress::new(self.progress().formulas.remove(&key).unwrap_or_default()))
+                }
             };
             let mut task = JoinSet::new();
             task.spawn(self.clone().keep(document.clone(), formula.cloned(), progress.clone()));
@@ -152,7 +152,7 @@ impl FormulaSource {
         let of_formula = |(key, running): (&String, &Running)| (key.clone(), running.progress.borrow().stored.clone());
         let progress = Progress { formulas: running.iter().map(of_formula).collect() };
         let document = (Progress::DOCUMENT.to_owned(), Some(progress.encode_to_vec().into()));
-        if progress != Progress::of(&self.city.cluster().meta())
+        if progress != self.progress()
             && let Err(error) = self.city.cluster().put_documents(vec![document], None).await
         {
             return tracing::info!(%error, "the progress of formulas is stored later");

@@ -98,7 +98,14 @@ impl Conditions {
         }
         if let Err(fault) = condition.step(Latch::default(), &sensors, now) {
             let message = format!("{fault}; until it can be trusted, the devices are handed back");
-            self.warnings.push(about(&meaning.attribute, finding(Code::SensorUntrusted, field, name, &message)));
+            let mut inputs = text.attribute_words().map(|(sensor, word)| (&sensors[sensor], word));
+            let untrusted = inputs.find(|(sensor, word)| {
+                sensor.kind.attribute_named(word).is_some_and(|it| sensor.trusted(it.number, now).is_err())
+            });
+            // A division by zero gives no value although all readings are trusted.
+            let (name, attribute) =
+                untrusted.map_or((name, meaning.text.as_str()), |(sensor, word)| (sensor.name, word));
+            self.warnings.push(about(attribute, finding(Code::SensorUntrusted, field, name, &message)));
         }
         self.meanings.push(meaning);
         Ok(())

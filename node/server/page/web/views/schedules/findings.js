@@ -22,11 +22,16 @@ export function listOf(field) {
   return field.split("[")[0];
 }
 
+/** The subject of a finding with its district. @param {Finding} finding @param {Preview} preview */
+function nameOf({ subject = "" }, { schedule }) {
+  return subject.includes("/") ? subject : `${schedule.name.split("/")[0]}/${subject}`;
+}
+
 /** @param {{finding: Finding, preview: Preview}} props */
 function Subject({ finding, preview }) {
   const { subject = "" } = finding;
   const code = codeOf(finding);
-  const name = subject.includes("/") ? subject : `${preview.schedule.name.split("/")[0]}/${subject}`;
+  const name = nameOf(finding, preview);
   const devices = useDevices(ABOUT_DEVICES.includes(code) ? [name] : []);
   if (ABOUT_DEVICES.includes(code)) return html`<${TwinLink} name=${name} device=${devices.get(name)} />`;
   if (ABOUT_SERVICES.includes(code)) return kindName(serviceOf(name) || subject);
@@ -36,11 +41,9 @@ function Subject({ finding, preview }) {
 }
 
 /** The kind that has the attribute of a finding. @param {Finding} finding @param {Preview} preview */
-function kindOf({ field = "" }, { schedule }) {
-  const condition = schedule.when?.[Number(/^when\[(\d+)\]$/.exec(field)?.[1])];
-  if (!condition) return schedule.kind ?? "";
-  const [sensor] = condition.split(".");
-  return present().kindOf(sensor.includes("/") ? sensor : `${schedule.name.split("/")[0]}/${sensor}`);
+function kindOf(finding, preview) {
+  if (listOf(finding.field ?? "") !== "when") return preview.schedule.kind ?? "";
+  return codeOf(finding) === "UNKNOWN_ATTRIBUTE" ? finding.subject ?? "" : present().kindOf(nameOf(finding, preview));
 }
 
 /** @param {{finding: Finding, preview: Preview}} props */
