@@ -217,10 +217,20 @@ async fn a_result_needs_the_right_to_its_inputs_until_an_admin_releases_it() {
     cluster.eventually("the planner reads the total", async || (reads().await == [true; 3]).then_some(())).await;
     assert!(!as_planner(&["twin", "get", "quay/zone"]).await.contains("quay/a.energy"));
     assert!(as_planner(&["formula", "put", "heat", "--device", "quay/zone", "quay/zone.heat"]).await.contains("cycle"));
+    // Invented members would let the planner subtract all but one household.
+    cluster.command(&["role", "grant", "engineer", "client:planner", "--district", "hill", "--about-people"]).await;
+    for change in [&["twin", "register", "hill/f", "--kind", "heat_meter"][..], &["twin", "retire", "quay/zone"]] {
+        let is_refused = async || as_planner(change).await.contains("the released total `heat`").then_some(());
+        cluster.eventually("the change is refused", is_refused).await;
+    }
     cluster
         .command(&["formula", "put", "heat", "--device", "quay/zone", "sum(use(energy) of heat_meter in quay)"])
         .await;
     assert_eq!(reads().await, [false; 3]);
+
+    cluster.command(&["twin", "retire", "quay/zone"]).await;
+    cluster.command(&put).await;
+    shows(cluster, "quay/zone", "heat", 5.0, Quality::Good).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -2,7 +2,8 @@
 //!
 //! A result tells of its inputs, so its reader must be able to read all devices that it can depend on, whichever they are
 //! at the moment. If a schedule, a service or a playbook acts on a result, other members would change what it does. So they
-//! need the rights to change it.
+//! need the rights to change it. Whoever chooses the members of a released total can isolate one of them, so that needs the
+//! right to read them all.
 
 use std::collections::BTreeMap;
 
@@ -134,12 +135,13 @@ impl Authorization<'_> {
     }
 
     fn has_guarded_formulas(self) -> bool {
-        self.catalog.formulas().valid().any(|formula| !formula.document.users.is_empty())
+        self.catalog.formulas().valid().any(|formula| formula.document.is_released || !formula.document.users.is_empty())
     }
 
     /// `None` stands for a device that does not exist.
     fn check_members(self, before: Option<Member<'_>>, after: Option<Member<'_>>) -> Result<(), Failure> {
         let Some(device) = before.or(after).filter(|it| it.kind.class == Class::Device) else { return Ok(()) };
+        self.check_released_members(device.name, [before, after])?;
         for formula in self.catalog.formulas().valid().filter(|formula| !formula.document.users.is_empty()) {
             for user in &formula.document.users {
                 // A schedule follows its sensor to a new name.
@@ -160,6 +162,28 @@ impl Authorization<'_> {
                         user.description
                     ))
                 })?;
+            }
+        }
+        Ok(())
+    }
+
+    fn check_released_members(self, name: &str, states: [Option<Member<'_>>; 2]) -> Result<(), Failure> {
+        let formulas = self.catalog.formulas();
+        for released in formulas.valid().filter(|formula| formula.document.is_released) {
+            let mut districts = states.iter().flatten().map(|member| district_of_short(member.name));
+            let Err(scope) = districts.try_for_each(|district| may_read_inputs(self.rights, released, district)) else {
+                continue;
+            };
+            let is_changed = |formula: &Formula| {
+                let [was, is] = states.map(|it| it.map(|it| self.membership(formula, None, it)).unwrap_or_default());
+                was != is
+            };
+            if formulas.valid().any(|formula| released.depends_on(formula.name()) && is_changed(formula)) {
+                return Err(forbidden(format!(
+                    "`{name}` would change the members of the released total `{}`, and that needs the right to read \
+                     `{scope}`, including devices about people: ask an admin",
+                    released.name()
+                )));
             }
         }
         Ok(())

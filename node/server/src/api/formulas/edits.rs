@@ -45,7 +45,8 @@ pub(super) async fn put(caller: &Caller, asked: &v1::Formula, catalog: Arc<Catal
 fn check_same_devices(before: &FormulaDocument, after: &FormulaDocument) -> Result<(), String> {
     let [was, is] = [before, after].map(FormulaDocument::selection);
     let devices = match (&before.device, &after.device) {
-        (Some(one), Some(other)) if one.id != other.id => one.name.clone(),
+        // A twin with the same name has replaced a retired one.
+        (Some(one), Some(other)) if one.id != other.id && one.name != other.name => one.name.clone(),
         _ if was.kind != is.kind => format!("the kind {}", was.kind),
         _ if was.district != is.district && !was.district.is_empty() && !is.district.is_empty() => {
             format!("the district {}", was.district)
