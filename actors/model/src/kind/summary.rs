@@ -45,7 +45,7 @@ impl Summary {
         }
     }
 
-    fn named(name: &str) -> Option<Self> {
+    pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|summary| summary.name() == name)
     }
 }

@@ -1,5 +1,7 @@
 //! What a publisher's target has acknowledged, and how the part's twin stores it.
 
+pub(crate) mod positions_as_text;
+
 use std::collections::BTreeMap;
 use std::time::Duration;
 
@@ -15,6 +17,7 @@ use kvarter_records::kinds::part::Status;
 use kvarter_records::kinds::{self, part};
 use kvarter_records::parts::{self, Condition};
 use kvarter_records::{Change, Record, new_record, patch, set, set_time};
+use serde::{Deserialize, Serialize};
 
 use crate::part::TABLE;
 
@@ -23,10 +26,11 @@ const DISTRICTS_BYTES_MAX: usize = 1_900;
 /// The capacity of the twin's attribute `lastFailure`.
 const FAILURE_BYTES_MAX: usize = 600;
 
-/// A publisher's progress. Times are seconds since 1970.
-#[derive(Clone, Debug, Default, PartialEq)]
+/// A publisher's progress. Times are seconds since 1970. A database stores its fields.
+#[derive(Clone, Debug, Default, PartialEq, Deserialize, Serialize)]
 pub(crate) struct Bookmark {
     /// The feed position that the target has acknowledged, by shard.
+    #[serde(with = "positions_as_text")]
     pub(crate) positions: BTreeMap<u32, Position>,
     /// The digest of the selection and target for which all current values were sent. Empty until they are sent.
     pub(crate) current_values_digest: String,
@@ -113,9 +117,14 @@ impl Bookmark {
         Ok(())
     }
 
+    /// Since when each district is selected, as a filter of the feed states it.
+    pub(crate) fn district_times(&self) -> anyhow::Result<BTreeMap<String, prost_types::Timestamp>> {
+        let since = |(name, time_us): (&String, &i64)| Ok((name.clone(), time::to_message(Timestamp::from_microsecond(*time_us)?)));
+        self.districts.iter().flatten().map(since).collect()
+    }
+
     fn of(record: &Record<'_, kinds::Part>) -> anyhow::Result<Self> {
-        let positions = record.text(part::POSITIONS).split_whitespace().map(parse_position);
-        let positions = positions.map(|position| position.map(|it| (it.shard, it))).collect::<Option<_>>();
+        let positions = positions_as_text::parse(record.text(part::POSITIONS));
         let (digest, districts) = record.get(part::DISTRICTS).and_then(|text| text.split_once(';')).unzip();
         let (digest_us, digest) = digest.and_then(|text| text.split_once('=')).unwrap_or(("0", ""));
         let districts = districts.map(parse_districts);
@@ -148,10 +157,8 @@ impl Bookmark {
     }
 
     fn changes(&self, is_upgraded: bool) -> Vec<Change> {
-        let text = |position: &Position| format!("{}:{}:{}", position.shard, position.index, position.ordinal);
-        let positions: Vec<String> = self.positions.values().map(text).collect();
         let mut changes = vec![
-            set(part::POSITIONS, &positions.join(" ")),
+            set(part::POSITIONS, &positions_as_text::show(&self.positions)),
             set(part::CURRENT_VALUES_DIGEST, &self.current_values_digest),
             set(part::PUBLISHED_READINGS, self.readings),
             set(part::PUBLISHED_AT, self.published_s),
@@ -182,12 +189,6 @@ fn parse_districts(text: &str) -> Option<BTreeMap<String, i64>> {
         districts.extend(names.split(',').map(|name| (DistrictName::in_full(name), time_us)));
     }
     Some(districts)
-}
-
-fn parse_position(text: &str) -> Option<Position> {
-    let (shard, rest) = text.split_once(':')?;
-    let (index, ordinal) = rest.split_once(':')?;
-    Some(Position { shard: shard.parse().ok()?, index: index.parse().ok()?, ordinal: ordinal.parse().ok()? })
 }
 
 impl BookmarkStore<'_> {

@@ -12,6 +12,7 @@ use kvarter_connectors::{MqttMessage, MqttSender};
 use kvarter_edge::notify::{Refused, Webhook};
 use xxhash_rust::xxh3::xxh3_64;
 
+use crate::database::DatabaseTarget;
 use crate::headers::HeaderOptions;
 use crate::message::{self, OutgoingMessage};
 
@@ -23,6 +24,13 @@ const BODY_BYTES_MIN: usize = 4_000;
 /// A larger batch is divided by device among concurrent requests, so that a distant target keeps up.
 const LANE_MESSAGES: usize = 1_000;
 
+/// Where a publisher's data go.
+pub(crate) enum Destination {
+    Messages(PublishTarget),
+    Database(Box<DatabaseTarget>),
+}
+
+/// A system that gets messages.
 pub(crate) enum PublishTarget {
     Mqtt {
         sender: Box<MqttSender>,
@@ -46,8 +54,26 @@ pub(crate) enum BodyFormat {
     NgsiLd,
 }
 
-impl PublishTarget {
+impl Destination {
     /// Connects, and sends nothing.
+    pub(crate) async fn probe(&self) -> anyhow::Result<()> {
+        match self {
+            Self::Messages(target) => target.probe().await,
+            Self::Database(database) => database.probe().await,
+        }
+    }
+}
+
+impl fmt::Display for Destination {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Messages(target) => target.fmt(f),
+            Self::Database(database) => database.fmt(f),
+        }
+    }
+}
+
+impl PublishTarget {
     pub(crate) async fn probe(&self) -> anyhow::Result<()> {
         match self {
             Self::Mqtt { sender, .. } => sender.probe().await,

@@ -4,6 +4,7 @@ use std::io::Write as _;
 
 use kvarter_kit::{ConnectionArguments, counted};
 
+use crate::destination::Destination;
 use crate::message::OutgoingMessage;
 use crate::part::PublisherPart;
 use crate::twins::{SelectedTwins, current_values};
@@ -18,14 +19,20 @@ pub(crate) async fn run(part: &PublisherPart, connection: &ConnectionArguments) 
     let mut twins = SelectedTwins::new(&part.selection, &kinds);
     let mut shown: Vec<OutgoingMessage> = Vec::new();
     let mut count = 0;
+    let mut device_count = 0;
     while let Some(page) = twins.next(&client).await? {
         let values = current_values(&page, &part.selection, &kinds);
         count += values.len();
+        device_count += page.iter().filter(|twin| part.selection.covers(twin)).count();
         let room = SHOWN_VALUES - shown.len();
         shown.extend(values.into_iter().take(room).map(OutgoingMessage::Reading));
     }
     let mut output = std::io::stdout().lock();
-    for message in part.target.shown(&Vec::from_iter(&shown)) {
+    let Destination::Messages(target) = &part.target else {
+        let devices = counted(device_count, "device");
+        return Ok(writeln!(output, "would load the history of {devices} into {}; nothing was sent", part.target)?);
+    };
+    for message in target.shown(&Vec::from_iter(&shown)) {
         writeln!(output, "{message}")?;
     }
     let values = counted(count, "current value");

@@ -13,7 +13,7 @@ use tokio::time::{Instant, sleep, timeout_at};
 use crate::order::{FeedOrder, PossibleArrivals};
 
 /// A node takes the end of a feed from a replica that may be one second behind.
-const REPLICA_LAG: Duration = Duration::from_millis(1_100);
+pub(crate) const REPLICA_LAG: Duration = Duration::from_millis(1_100);
 
 pub(crate) struct OrderedFeed<'a> {
     client: &'a Client,

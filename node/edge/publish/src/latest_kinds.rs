@@ -10,7 +10,7 @@ use tokio::time::sleep;
 use crate::selection::{DeviceSelection, PublishedKinds};
 
 /// A revoked role stops the publisher after this time, and a new mark in a kind applies to the readings queued after it.
-const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
+pub(crate) const REFRESH_INTERVAL: Duration = Duration::from_secs(10);
 
 pub(crate) struct LatestKinds<'a> {
     client: &'a Client,

@@ -1,4 +1,5 @@
-//! `kvarter publish`: sends the readings of selected devices to an MQTT broker, a webhook or an NGSI-LD broker.
+//! `kvarter publish`: sends the readings of selected devices to an MQTT broker, a webhook or an NGSI-LD broker, or keeps a
+//! PostgreSQL database in step.
 //!
 //! ```text
 //!   feed ─► order ─► source ─ bounded queue ─► delivery ─► destination
@@ -6,12 +7,14 @@
 //! ```
 //!
 //! Start at `part.rs`. `selection.rs` decides what may leave the town, and `revision.rs` how changes of the past are
-//! sent. Deliberately not here: the lease and the alarm, which are those of every part.
+//! sent. A database takes another path, which `database.rs` describes. Deliberately not here: the lease and the alarm, which are those of every part.
 //! The reasons are in `node/docs/decisions/publishing.md`.
 
 mod bookmark;
+mod database;
 mod delivery;
 mod destination;
+mod device_histories;
 mod dry_run;
 mod feed;
 mod headers;
@@ -38,7 +41,7 @@ use kvarter_kit::part::{Part as _, run_alone};
 use self::options::PublishOptions;
 use self::part::PublisherPart;
 pub use self::part::sort;
-pub use self::simulation::publish_within;
+pub use self::simulation::{mirror_within, publish_within};
 
 const EXAMPLES: &str = "\
 Examples:
@@ -46,12 +49,13 @@ Examples:
   kvarter publish --name levels --kind waste_container --broker mqtt://broker.example
   kvarter publish --name air --kind air_quality --webhook https://data.example/in --header-file Authorization=token
   kvarter publish --name platform --ngsi-ld https://broker.example --header NGSILD-Tenant=town
+  kvarter publish --name sql --postgres postgres://db.example/town --user kvarter --password-file password
 
 It sends the current values, and then each reading, at least once and in order for each device. Stated use, \
 corrections and withdrawals follow as revisions. It keeps its position in the twin city/part-NAME, and continues \
-there after a restart. For failover, run it as [publish.NAME] in edge.toml.";
+there after a restart. A database instead gets the devices and their whole history, and keeps the position itself. For failover, run it as [publish.NAME] in edge.toml.";
 
-/// Send readings to an MQTT broker, a webhook or an NGSI-LD broker
+/// Send readings to an MQTT broker, a webhook, an NGSI-LD broker or a PostgreSQL database
 #[derive(Debug, clap::Args)]
 #[command(after_help = EXAMPLES)]
 pub struct PublishArguments {

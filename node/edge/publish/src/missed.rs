@@ -11,12 +11,12 @@ use kvarter_api::{Client, DistrictName};
 use kvarter_conventions::district_of;
 use kvarter_kit::{through_outages, time};
 
-use crate::history::if_readable;
+use crate::device_histories::if_readable;
 
 /// The list of imports has neither late readings of gateways and polls, nor the files that a restore has lost. These are
 /// mostly about the last month for a meter's use, and otherwise about the day before.
-const COUNTER_LOOKBACK: SignedDuration = SignedDuration::from_hours(35 * 24);
-const LOOKBACK: SignedDuration = SignedDuration::from_hours(2 * 24);
+pub(crate) const COUNTER_LOOKBACK: SignedDuration = SignedDuration::from_hours(35 * 24);
+pub(crate) const LOOKBACK: SignedDuration = SignedDuration::from_hours(2 * 24);
 /// A delivery that began this long before a gap may have been completed within it.
 const DELIVERY_TIME_MAX: SignedDuration = SignedDuration::from_hours(24);
 
@@ -40,8 +40,7 @@ impl MissedFiles {
             if !self.0.contains_key(district) {
                 let request = ListImportsRequest { parent: DistrictName::in_full(district), id: String::new() };
                 let listed = if_readable(Box::pin(through_outages(|| client.imports(request.clone()))).await)?;
-                let since = gap.checked_sub(DELIVERY_TIME_MAX)?;
-                self.0.insert(district.to_owned(), earliest_changes(listed.unwrap_or_default().imports, since));
+                self.0.insert(district.to_owned(), earliest_changes(listed.unwrap_or_default().imports, gap));
             }
             begin = self.0[district].get(attribute).map_or(begin, |first| begin.min(*first));
         }
@@ -49,13 +48,18 @@ impl MissedFiles {
     }
 }
 
-fn earliest_changes(imports: Vec<Import>, since: Timestamp) -> BTreeMap<String, Timestamp> {
+/// Whether `import` has readings, and may have been stored or undone in a gap that began at `gap`.
+pub(crate) fn is_changed_since(import: &Import, gap: Timestamp) -> bool {
+    let changed = import.undo_time.or(import.create_time).map(time::from_message);
+    import.list.is_none() && changed.is_some_and(|changed| gap.duration_since(changed) <= DELIVERY_TIME_MAX)
+}
+
+fn earliest_changes(imports: Vec<Import>, gap: Timestamp) -> BTreeMap<String, Timestamp> {
     let mut earliest = BTreeMap::new();
-    for import in imports.into_iter().filter(|import| import.list.is_none()) {
-        // What a person imports is not published, but its undo is.
-        let delivered = if import.connector.is_empty() { None } else { import.create_time };
-        let is_missed = import.undo_time.or(delivered).is_some_and(|changed| time::from_message(changed) >= since);
-        let (Some(first), true) = (import.first_time.map(time::from_message), is_missed) else { continue };
+    // What a person imports is not sent in messages, but its undo is.
+    let is_sent = |import: &Import| !import.connector.is_empty() || import.undo_time.is_some();
+    for import in imports.into_iter().filter(|import| is_sent(import) && is_changed_since(import, gap)) {
+        let Some(first) = import.first_time.map(time::from_message) else { continue };
         for attribute in import.attributes {
             earliest.entry(attribute).and_modify(|known| *known = first.min(*known)).or_insert(first);
         }

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use clap::Arg;
+use clap::{Arg, ArgGroup};
 use kvarter_connectors::{BrokerArguments, MqttSender, OauthArguments};
 use kvarter_edge::archive::Devices;
 use kvarter_edge::notify::Webhook;
@@ -10,7 +10,8 @@ use kvarter_kit::part::Fault;
 use kvarter_kit::text_file::read_secret;
 use kvarter_kit::tls;
 
-use crate::destination::{BODY_BYTES_MAX, BodyFormat, PublishTarget};
+use crate::database::DatabaseTarget;
+use crate::destination::{BODY_BYTES_MAX, BodyFormat, Destination, PublishTarget};
 use crate::headers::HeaderOptions;
 use crate::selection::DeviceSelection;
 
@@ -20,7 +21,7 @@ const TOPIC_PREFIX_BYTES_MAX: usize = 256;
 const NGSI_LD_ROOT: &str = "/ngsi-ld/v1";
 
 #[derive(Debug, clap::Args)]
-#[command(mut_args(for_publishing))]
+#[command(mut_args(for_publishing), group(ArgGroup::new("server").args(["broker", "postgres"]).multiple(true)))]
 pub(crate) struct PublishOptions {
     #[command(flatten)]
     devices: Devices,
@@ -39,6 +40,12 @@ pub(crate) struct PublishOptions {
     /// Update the entities of the NGSI-LD broker at this address
     #[arg(long, value_name = "URL")]
     ngsi_ld: Option<String>,
+    /// Keep this PostgreSQL database in step: postgres://HOST[:PORT]/DATABASE
+    #[arg(long, value_name = "URL", conflicts_with_all = ["without_revisions", "header", "header_file", "oauth_token_url"])]
+    postgres: Option<String>,
+    /// Delete readings from the database after so many days, and hourly figures too if they are about people. Default: never
+    #[arg(long, value_name = "DAYS", requires = "postgres", value_parser = clap::value_parser!(u16).range(1..=36_600))]
+    keep_days: Option<u16>,
     #[command(flatten)]
     headers: HeaderOptions,
     #[command(flatten)]
@@ -57,8 +64,11 @@ fn for_publishing(option: Arg) -> Arg {
         "header_file" | "oauth_token_url" => option.conflicts_with("broker"),
         "reset_session" => option.hide(true),
         "client_id" => option.help("Client id at the broker. Default: a random one").requires("broker"),
-        "ca" => option.help("PEM file with the authority of the target's certificate, also for a webhook or NGSI-LD"),
-        "user" | "certificate" | "use_proxy" | "mqtt_version" => option.requires("broker"),
+        "ca" => option.help("PEM file with the authority of the target's certificate"),
+        "user" => option.help("User name at the broker or the database").requires("server"),
+        "password_file" => option.help("File with the user's password"),
+        "certificate" => option.help("Client certificate for the broker or the database, PEM").requires("server"),
+        "use_proxy" | "mqtt_version" => option.requires("broker"),
         _ => option,
     }
 }
@@ -82,6 +92,9 @@ impl PublishOptions {
         if self.about_people && filter.kinds.is_empty() {
             return Err(Fault::new("about_people", "--about-people needs the kinds to which it applies, in --kind"));
         }
+        if self.about_people && self.postgres.is_some() && self.keep_days.is_none() {
+            return Err(Fault::new("about_people", "say with --keep-days how long the database may keep data about people"));
+        }
         Ok(DeviceSelection { filter, about_people: self.about_people })
     }
 
@@ -96,15 +109,17 @@ impl PublishOptions {
     }
 
     /// Reads the target's files. Returns it with the key that names it.
-    pub(crate) fn target(self) -> Result<(&'static str, PublishTarget), Fault> {
+    pub(crate) fn target(self) -> Result<(&'static str, Destination), Fault> {
         let http = self.http_target()?;
+        let database = self.postgres.as_ref().map(|address| DatabaseTarget::new(address, Some(&self.mqtt), self.keep_days));
         let sender = MqttSender::new(self.mqtt).map_err(|error| Fault::new("broker", error))?;
-        match (http, sender) {
-            (Some(http), None) => Ok(http),
-            (None, Some(sender)) => {
+        match (http, sender, database) {
+            (Some((key, target)), None, None) => Ok((key, Destination::Messages(target))),
+            (None, Some(sender), None) => {
                 let prefix = self.topic.unwrap_or_else(|| TOPIC_DEFAULT.to_owned());
-                Ok(("broker", PublishTarget::Mqtt { sender: Box::new(sender), prefix }))
+                Ok(("broker", Destination::Messages(PublishTarget::Mqtt { sender: Box::new(sender), prefix })))
             }
+            (None, None, Some(database)) => Ok(("postgres", Destination::Database(Box::new(database?)))),
             _ => Err(not_one_target()),
         }
     }
@@ -140,5 +155,5 @@ impl PublishOptions {
 }
 
 fn not_one_target() -> Fault {
-    Fault::new("", "name exactly one target: --broker, --webhook, --webhook-file or --ngsi-ld")
+    Fault::new("", "name exactly one target: --broker, --webhook, --webhook-file, --ngsi-ld or --postgres")
 }

@@ -4,6 +4,7 @@ use std::cell::RefCell;
 use std::path::PathBuf;
 use std::time::Duration;
 
+use anyhow::ensure;
 use futures::future::LocalBoxFuture;
 use jiff::Timestamp;
 use kvarter_api::v1::{ClusterStatus, Position};
@@ -17,8 +18,9 @@ use tokio::time::{sleep, timeout};
 use xxhash_rust::xxh3::xxh3_64;
 
 use crate::bookmark::{self, Bookmark, BookmarkStore};
+use crate::database::{MirrorContext, keep_in_step};
 use crate::delivery::{Courier, DeliveryQueue};
-use crate::destination::PublishTarget;
+use crate::destination::Destination;
 use crate::feed::ends;
 use crate::latest_kinds::LatestKinds;
 use crate::options::PublishOptions;
@@ -39,7 +41,7 @@ pub(crate) struct PublisherPart {
     pub(crate) name: String,
     pub(crate) twin: DeviceName,
     pub(crate) selection: DeviceSelection,
-    pub(crate) target: PublishTarget,
+    pub(crate) target: Destination,
     /// Whether the target gets revisions.
     pub(crate) has_revisions: bool,
     /// The key that names the target.
@@ -53,7 +55,7 @@ pub(crate) struct PublisherPart {
 struct Beginning {
     kinds: PublishedKinds,
     bookmark: Bookmark,
-    restores: i64,
+    status: ClusterStatus,
 }
 
 /// Where and how a publisher runs.
@@ -85,7 +87,8 @@ async fn in_probe_time<T>(call: impl Future<Output = anyhow::Result<T>>) -> anyh
 
 impl Part for PublisherPart {
     fn needs(&self) -> Needs {
-        Needs { grants: self.selection.grants(), files: self.files.clone(), ..Needs::default() }
+        let grants = self.selection.grants(matches!(self.target, Destination::Database(_)));
+        Needs { grants, files: self.files.clone(), ..Needs::default() }
     }
 
     fn probe(self: Box<Self>, client: Option<Client>) -> LocalBoxFuture<'static, Vec<Fault>> {
@@ -173,11 +176,13 @@ impl PublisherPart {
         let kinds = self.selection.read_kinds(store.client).await?;
         self.selection.check_districts(store.client).await?;
         let mut bookmark = store.load(&self.name).await?;
-        bookmark.resume(&self.selection.filter.districts, &self.digest(), &status.restores, now())?;
-        for (district, time_us) in bookmark.districts.iter().flatten() {
-            let time = time::to_message(Timestamp::from_microsecond(*time_us)?);
-            self.selection.filter.district_times.insert(district.clone(), time);
+        // A database has a bookmark of its own, of which the twin shows a copy.
+        if let Destination::Database(_) = self.target {
+            ensure!(store.is_upgraded, "a database needs a cluster whose upgrade is finished: see `kvarter cluster status`");
+            return Ok(Beginning { kinds, bookmark, status });
         }
+        bookmark.resume(&self.selection.filter.districts, &self.digest(), &status.restores, now())?;
+        self.selection.filter.district_times = bookmark.district_times()?;
         let ends = ends(store.client, &self.selection.filter).await?;
         let cursor = |end: Position| (end.shard, bookmark.positions.get(&end.shard).copied().unwrap_or(end));
         bookmark.positions = ends.into_iter().map(cursor).collect();
@@ -188,7 +193,7 @@ impl PublisherPart {
         while !store.store(&bookmark).await? {
             sleep(STORE_INTERVAL).await;
         }
-        Ok(Beginning { kinds, bookmark, restores: bookmark::count(&status.restores) })
+        Ok(Beginning { kinds, bookmark, status })
     }
 
     pub(crate) async fn publish(mut self, surroundings: Surroundings<'_>) -> anyhow::Result<()> {
@@ -196,7 +201,7 @@ impl PublisherPart {
         let name = self.twin.clone();
         let own_status = self.is_alone.then_some(work);
         let mut store = BookmarkStore { client, name: &name, cluster: String::new(), own_status, is_upgraded: false };
-        let Beginning { kinds, bookmark, restores } = tokio::select! {
+        let Beginning { kinds, bookmark, status } = tokio::select! {
             begun = Box::pin(self.begin(&mut store, now)) => begun?,
             _has_lease = &mut stopped => return Ok(()),
         };
@@ -206,16 +211,28 @@ impl PublisherPart {
         let selected_since = Timestamp::from_microsecond(bookmark.digest_us)?;
         let bookmark = RefCell::new(bookmark);
         let selection = &self.selection;
-        let kinds = LatestKinds::new(client, selection, kinds);
-        let mut courier = Courier { target: self.target, digest: &digest, bookmark: &bookmark, work, failures: 0 };
-        let has_revisions = self.has_revisions;
         let cluster = &store.cluster.clone();
-        let context =
-            SourceContext { client, cluster, selection, kinds: &kinds, has_revisions, selected_since, restores, now };
+        let sending = async {
+            let target = match self.target {
+                Destination::Messages(target) => target,
+                Destination::Database(target) => {
+                    let (target, name, status, digest, shown) = (&*target, &*self.name, &status, &*digest, &bookmark);
+                    let context = MirrorContext { client, target, name, cluster, status, selection, digest, shown, work, now };
+                    return Box::pin(keep_in_step(context)).await;
+                }
+            };
+            let kinds = &LatestKinds::new(client, selection, kinds);
+            let mut courier = Courier { target, digest: &digest, bookmark: &bookmark, work, failures: 0 };
+            let (has_revisions, restores) = (self.has_revisions, bookmark::count(&status.restores));
+            let context = SourceContext { client, cluster, selection, kinds, has_revisions, selected_since, restores, now };
+            tokio::select! {
+                ended = Box::pin(keep_delivering(context, &mut courier)) => ended,
+                ended = Box::pin(kinds.keep_refreshing()) => ended,
+            }
+        };
         let has_lease = tokio::select! {
-            Err(error) = Box::pin(keep_delivering(context, &mut courier)) => return Err(error),
+            Err(error) = Box::pin(sending) => return Err(error),
             Err(error) = Box::pin(keep_storing(&mut store, &bookmark)) => return Err(error),
-            Err(error) = Box::pin(kinds.keep_refreshing()) => return Err(error),
             has_lease = &mut stopped => has_lease,
         };
         let last = bookmark.take();
@@ -296,6 +313,10 @@ mod tests {
             ("webhook = 'http://localhost'\nheader_file = 'no/such/file'", "header_file"),
             ("webhook = 'http://localhost'\nabout_people = true", "about_people"),
             ("broker = 'mqtt://localhost'\ntopic = 'town/#'", "topic"),
+            ("postgres = 'postgres://anna:s3cret@localhost/town'", "postgres"),
+            ("postgres = 'postgres://localhost'", "postgres"),
+            ("postgres = 'postgres://localhost/town'\nkind = ['heat_meter']\nabout_people = true", "about_people"),
+            ("postgres = 'postgres://localhost/town'\nwebhook = 'http://localhost/s3cret'", ""),
         ];
         for (table, key) in cases {
             let faults = needs(table).unwrap_err();

@@ -52,7 +52,7 @@ struct ReadingMessage<'a> {
     #[serde(skip_serializing_if = "str::is_empty")]
     unit: &'a str,
     time: String,
-    quality: String,
+    quality: &'static str,
 }
 
 impl OutgoingReading {
@@ -103,8 +103,8 @@ impl OutgoingReading {
     }
 
     /// The name of the reading's quality, such as `good` or `out_of_range`.
-    pub(crate) fn quality_name(&self) -> String {
-        self.quality.as_str_name().trim_start_matches("QUALITY_").to_lowercase()
+    pub(crate) fn quality_name(&self) -> &'static str {
+        kvarter_kit::quality::name(self.quality)
     }
 
     /// A late reading has a topic of its own, so that subscribers who keep a topic's last message keep the newest.

@@ -28,7 +28,7 @@ const CONTENT_BYTES: usize = 20_000;
 /// What a value and its use take at most, apart from the text of the value.
 const POINT_BYTES: usize = 190;
 /// The resolution of history's times.
-const TICK: SignedDuration = SignedDuration::from_micros(1);
+pub(crate) const TICK: SignedDuration = SignedDuration::from_micros(1);
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
 #[serde(rename_all = "snake_case")]

@@ -3,8 +3,8 @@
 //! The options select, and the cluster decides what is about people: the marks of kinds and devices, and the roles,
 //! are an admin's.
 //!
-//! A publisher withdraws only readings, and the feed keeps other erased values for a while. So a publisher must not send
-//! anything else that can be erased: the values of records, labels, and the notes of repairs.
+//! Messages withdraw only readings, and the feed keeps other erased values for a while. So no message may have anything
+//! else that can be erased: the values of records, labels, and the notes of repairs. A database takes those from twins.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,7 +17,9 @@ use kvarter_edge::plan::{Right, no_such_kind};
 use kvarter_kit::ngsi_ld::Model;
 use kvarter_kit::part::Grant;
 use kvarter_kit::through_outages;
-use kvarter_records::fieldbus;
+use kvarter_model::Summary;
+use kvarter_records::kinds::WorkOrder;
+use kvarter_records::{Kind as _, conversion, fieldbus};
 
 use crate::feed::ends;
 
@@ -25,7 +27,7 @@ const DISCLOSER: &str = "discloser";
 /// The value of `Kind.about` that allows publishing without an admin.
 const THINGS: &str = "things";
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 pub(crate) struct DeviceSelection {
     /// The filter for the feed, with its lists sorted.
     pub(crate) filter: FeedFilter,
@@ -34,7 +36,9 @@ pub(crate) struct DeviceSelection {
 
 pub(crate) struct PublishedKind {
     pub(crate) name: String,
-    /// The attributes that are sent, by name.
+    /// A kind without a mark may be.
+    pub(crate) may_be_about_people: bool,
+    /// The attributes that are sent, by name, each with its `summary`.
     pub(crate) attributes: BTreeMap<String, Attribute>,
     pub(crate) model: Model,
 }
@@ -42,9 +46,24 @@ pub(crate) struct PublishedKind {
 /// The published kinds, by name.
 pub(crate) type PublishedKinds = BTreeMap<String, Arc<PublishedKind>>;
 
+impl PublishedKind {
+    /// How history summarises the published `attribute`.
+    pub(crate) fn summary(&self, attribute: &str) -> Summary {
+        self.attributes.get(attribute).and_then(|it| Summary::named(&it.summary)).unwrap_or(Summary::State)
+    }
+
+    pub(crate) fn is_counter(&self, attribute: &str) -> bool {
+        self.summary(attribute) == Summary::Counter
+    }
+}
+
 impl DeviceSelection {
-    pub(crate) fn grants(&self) -> Vec<Grant> {
-        let scope = AccessScope { kinds: self.filter.kinds.clone(), ..AccessScope::default() };
+    /// The right to a device includes its alarms, but not all of its work orders.
+    pub(crate) fn grants(&self, with_work_orders: bool) -> Vec<Grant> {
+        let mut scope = AccessScope { kinds: self.filter.kinds.clone(), ..AccessScope::default() };
+        if with_work_orders && !scope.kinds.is_empty() {
+            scope.kinds.push(WorkOrder::NAME.to_owned());
+        }
         let mut grants = vec![Grant { role: "reader", scope }];
         if self.about_people {
             grants.push(Grant { role: DISCLOSER, scope: self.scope(self.filter.kinds.clone()) });
@@ -105,7 +124,7 @@ impl DeviceSelection {
         if kinds.is_empty() {
             kinds.extend(catalog.iter().filter(|kind| is_of_devices(kind) && self.is_open(kind)));
         }
-        Ok(kinds.into_iter().map(|kind| (kind.name.clone(), Arc::new(self.published(kind)))).collect())
+        kinds.into_iter().map(|kind| Ok((kind.name.clone(), Arc::new(self.published(kind)?)))).collect()
     }
 
     /// Whether no selected device of `kind` is about people. A kind without a mark may be.
@@ -134,16 +153,22 @@ impl DeviceSelection {
         Ok(())
     }
 
-    fn published(&self, kind: &Kind) -> PublishedKind {
+    fn published(&self, kind: &Kind) -> anyhow::Result<PublishedKind> {
         // Services derive forecasts and verdicts. The attributes of Modbus describe the network of the town's plants.
         let is_reading = |attribute: &Attribute| {
             !attribute.formula.is_empty() || !attribute.derived && !fieldbus::is_attribute(&attribute.name)
         };
         let is_allowed =
             |attribute: &Attribute| attribute.personal_days == 0 && (self.about_people || !attribute.about_people);
-        let sent = kind.attributes.iter().filter(|attribute| is_reading(attribute) && is_allowed(attribute));
-        let attributes = sent.map(|attribute| (attribute.name.clone(), attribute.clone())).collect();
-        PublishedKind { name: kind.name.clone(), attributes, model: Model::of(kind) }
+        let mut attributes = BTreeMap::new();
+        for (attribute, meaning) in kind.attributes.iter().zip(conversion::kind::from_public(kind)?.attributes) {
+            if is_reading(attribute) && is_allowed(attribute) {
+                let summary = meaning.summary().name().to_owned();
+                attributes.insert(attribute.name.clone(), Attribute { summary, ..attribute.clone() });
+            }
+        }
+        let may_be_about_people = kind.about != THINGS;
+        Ok(PublishedKind { name: kind.name.clone(), may_be_about_people, attributes, model: Model::of(kind) })
     }
 }
 

@@ -1,4 +1,4 @@
-//! Runs a real publisher within a simulated town, with a function in place of its webhook.
+//! Runs a real publisher within a simulated town, for a function in place of a webhook, or for a real database.
 
 use anyhow::anyhow;
 use jiff::Timestamp;
@@ -7,7 +7,8 @@ use kvarter_api::{Client, DeviceName};
 use kvarter_kit::part::WorkStatus;
 use kvarter_records::parts;
 
-use crate::destination::PublishTarget;
+use crate::database::DatabaseTarget;
+use crate::destination::{Destination, PublishTarget};
 use crate::part::{PublisherPart, Surroundings};
 use crate::selection::DeviceSelection;
 
@@ -24,11 +25,30 @@ pub async fn publish_within(
     now: &dyn Fn() -> Timestamp,
     webhook: impl FnMut(&str) -> anyhow::Result<()> + 'static,
 ) -> anyhow::Result<!> {
+    let target = Destination::Messages(PublishTarget::Function(Box::new(webhook)));
+    Box::pin(run(client, name, DeviceSelection { filter, about_people }, target, now)).await
+}
+
+/// Like [`publish_within`], for all devices of things and the database at `address`.
+#[doc(hidden)]
+pub async fn mirror_within(client: &Client, address: &str, now: &dyn Fn() -> Timestamp) -> anyhow::Result<!> {
+    let database = DatabaseTarget::new(address, None, None).map_err(|fault| anyhow!(fault.cause))?;
+    let selection = DeviceSelection { filter: FeedFilter::default(), about_people: false };
+    Box::pin(run(client, "sql", selection, Destination::Database(Box::new(database)), now)).await
+}
+
+async fn run(
+    client: &Client,
+    name: &str,
+    selection: DeviceSelection,
+    target: Destination,
+    now: &dyn Fn() -> Timestamp,
+) -> anyhow::Result<!> {
     let part = PublisherPart {
         name: name.to_owned(),
         twin: DeviceName::from_short(&parts::record_name(name))?,
-        selection: DeviceSelection { filter, about_people },
-        target: PublishTarget::Function(Box::new(webhook)),
+        selection,
+        target,
         has_revisions: true,
         target_key: "webhook",
         files: Vec::new(),

@@ -35,7 +35,7 @@ const ROUND_TIME: Duration = Duration::from_secs(5);
 /// How often the source finds out up to which time it has passed the feed. A gap begins at the last such time.
 const CHECKPOINT_INTERVAL: Duration = Duration::from_mins(1);
 /// A reading's time may be this far ahead of the publisher's clock.
-const CLOCK_MARGIN: SignedDuration = SignedDuration::from_hours(1);
+pub(crate) const CLOCK_MARGIN: SignedDuration = SignedDuration::from_hours(1);
 
 /// What stays the same when a source begins again at the bookmark.
 #[derive(Clone, Copy)]
@@ -206,10 +206,10 @@ impl<'a> ReadingSource<'a> {
                     cause,
                     left: None,
                 };
-                let is_counter = self.changes.is_counter(&change).await?;
+                let is_counter = kind.is_counter(&attribute.name);
                 let begin = self.missed_files.begin(client, span.start, twin, &attribute.name, is_counter);
                 change.span.start = Box::pin(begin).await?;
-                self.changes.add(change).await?;
+                self.changes.add(change);
             }
         }
         self.send_revisions().await
@@ -304,7 +304,8 @@ impl<'a> ReadingSource<'a> {
 
     async fn pass_change(&mut self, change: ChangedSpan) -> anyhow::Result<()> {
         if change.kind.attributes.contains_key(&change.attribute) {
-            return Box::pin(self.changes.add(change)).await;
+            self.changes.add(change);
+            return Ok(());
         }
         // History has nothing of a removed formula.
         self.changes.discard(&change);

@@ -3,7 +3,7 @@
 use std::sync::{Arc, Mutex};
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Attribute, AttributeReported, Fact, FeedFilter, Kind, Position, Quality, Value, fact};
+use kvarter_api::v1::{Attribute, AttributeReported, Fact, FeedFilter, Kind, Position, Quality, Value, ValueType, fact};
 use kvarter_kit::part::{Fault, parse_options};
 use kvarter_kit::time;
 use serde_json::{Value as Json, json};
@@ -11,7 +11,7 @@ use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, Buf
 use tokio::net::{TcpListener, TcpStream};
 use tokio::task::JoinSet;
 
-use crate::destination::PublishTarget;
+use crate::destination::{Destination, PublishTarget};
 use crate::message::OutgoingMessage;
 use crate::options::PublishOptions;
 use crate::reading::{Novelty, OutgoingReading};
@@ -23,7 +23,7 @@ pub(crate) const METER: &str = "water_meter";
 const UPSERT: &str = "POST /ngsi-ld/v1/entityOperations/upsert";
 
 pub(crate) fn catalog() -> Vec<Kind> {
-    let attribute = |name: &str| Attribute { name: name.to_owned(), ..Attribute::default() };
+    let attribute = |name: &str| Attribute { number: 1, name: name.to_owned(), r#type: ValueType::Number.into(), ..Attribute::default() };
     let kind = |name: &str, about: &str, attributes| Kind {
         name: name.into(),
         about: about.into(),
@@ -100,7 +100,10 @@ pub(crate) fn target(key: &str, url: &str) -> PublishTarget {
 
 pub(crate) fn target_of(table: &str) -> Result<PublishTarget, Fault> {
     kvarter_testing::use_ring();
-    Ok(parse_options::<PublishOptions>(&table.parse().unwrap()).unwrap().target()?.1)
+    match parse_options::<PublishOptions>(&table.parse().unwrap()).unwrap().target()?.1 {
+        Destination::Messages(target) => Ok(target),
+        Destination::Database(_) => panic!("a database gets no messages"),
+    }
 }
 
 /// A webhook, and an NGSI-LD broker with the batch upsert of ETSI GS CIM 009, clauses 5.6.8 and 6.15.

@@ -9,7 +9,7 @@ use kvarter_kit::{or_empty, through_outages};
 use crate::reading::OutgoingReading;
 use crate::selection::{DeviceSelection, PublishedKinds};
 
-const ALL_DISTRICTS: &str = "districts/-";
+pub(crate) const ALL_DISTRICTS: &str = "districts/-";
 /// The largest page that a node gives.
 const PAGE_TWINS: u32 = 1_000;
 

@@ -98,6 +98,19 @@ impl BrokerArguments {
         self.ca.as_deref()
     }
 
+    pub fn user(&self) -> Option<&str> {
+        self.user.as_deref()
+    }
+
+    pub fn password_file(&self) -> Option<&Path> {
+        self.password_file.as_deref()
+    }
+
+    /// The client's own certificate.
+    pub fn identity(&self) -> Option<KeyPair<'_>> {
+        KeyPair::of(self.certificate.as_deref(), self.key.as_deref())
+    }
+
     /// All files that the options name.
     pub fn files(&self) -> Vec<PathBuf> {
         [&self.password_file, &self.ca, &self.certificate, &self.key].into_iter().flatten().cloned().collect()

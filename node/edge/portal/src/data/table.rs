@@ -88,7 +88,7 @@ impl Table {
                     let reported = twin.reported.iter().find(|reported| reported.attribute == attribute.name);
                     row.push(time_cell(reported.and_then(|it| Timestamp::from_second(it.observe_time?.seconds).ok())));
                     row.push(json!(
-                        reported.map(|it| it.quality().as_str_name().replace("QUALITY_", "").to_lowercase())
+                        reported.map(|it| kvarter_kit::quality::name(it.quality()).to_owned())
                     ));
                 }
             }

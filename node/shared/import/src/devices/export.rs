@@ -189,7 +189,7 @@ impl Cells {
             }
             if let Some(reading) = reading.filter(|_| self.has_time_and_quality) {
                 let observed = reading.observe_time.map(|observed| time::show_message(observed, &self.zone));
-                let quality = reading.quality().as_str_name().trim_start_matches("QUALITY_").to_lowercase();
+                let quality = kvarter_kit::quality::name(reading.quality());
                 cells.insert(column(Role::Observed, attribute), json!(observed));
                 cells.insert(column(Role::Quality, attribute), json!(quality));
             }
