@@ -78,7 +78,7 @@ pub(crate) fn run(arguments: &NodeArguments, languages: &Source) -> anyhow::Resu
         // A task, since a long start blocks this thread.
         let mut feeding = JoinSet::new();
         feeding.spawn(kvarter_kit::watchdog::feed(move || watched.is_alive()));
-        anyhow::Ok(Node::run(config, languages.load(), kvarter_export::address::csv, liveness, signals).await)
+        anyhow::Ok(Node::run(config, languages.load(), kvarter_export::address::write_file, liveness, signals).await)
     })?;
     let Err(error) = ended else { return Ok(ExitCode::SUCCESS) };
     if matches!(error, NodeError::Reverted { .. } | NodeError::Rejoining { .. }) {

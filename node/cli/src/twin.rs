@@ -75,7 +75,7 @@ Examples:
         #[arg(long, value_name = "AGE", value_parser = duration::parse)]
         stale: Option<Duration>,
     },
-    /// Show the history of an attribute, with the actions of people and services, or export history as CSV
+    /// Show the history of an attribute, with the actions of people and services, or export history as CSV or Parquet
     History(HistoryArguments),
     /// List twins
     #[command(after_help = "\
@@ -90,6 +90,7 @@ Examples:
   kvarter twin list --box 56.14,10.18,56.16,10.22
   kvarter twin list --kind waste_container --csv --decimal-comma > bins.csv
   kvarter twin list harbour --geojson > harbour.geojson
+  kvarter twin list --kind building --parquet > buildings.parquet
   kvarter twin list --json | jq -r .device.name")]
     List {
         /// Only devices of this district, like --district

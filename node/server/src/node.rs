@@ -18,7 +18,7 @@ use futures::future::LocalBoxFuture;
 use kvarter_actors::{City, PeerService, ShardState};
 use kvarter_cluster::{Cluster, NodeId, PortTls, Ports, StartError, TlsIdentity, Who};
 use kvarter_languages::Languages;
-use kvarter_page::WriteCsv;
+use kvarter_page::WriteExport;
 use tokio::net::TcpListener;
 use tokio::sync::watch;
 use tokio::task::JoinSet;
@@ -112,14 +112,14 @@ pub struct Node {
 impl Node {
     /// Starts all components. Returns when the node has joined its cluster and serves clients.
     ///
-    /// `write_csv` generates the CSV files that the web page serves. It is passed in because it is client-side code, on
+    /// `write_export` generates the CSV and Parquet files that the web page serves. It is passed in because it is client-side code, on
     /// which the node must not depend.
     ///
     /// Needs rustls' process-wide provider and a multi-threaded tokio runtime.
     async fn start(
         config: Config,
         languages: Languages,
-        write_csv: WriteCsv,
+        write_export: WriteExport,
         liveness: Liveness,
     ) -> Result<Self, NodeError> {
         let telemetry = Telemetry::start(&config.telemetry, &config.who())?;
@@ -198,7 +198,7 @@ impl Node {
         api.spawn(api::serve(listener, Arc::clone(&api_tls), router.clone(), api_lifetime.clone()));
         let page_tls = page.as_ref().and_then(|page| page.tls.clone());
         background.spawn(PageTls::follow(page_tls.clone()));
-        finishing.spawn(PagePort::serve(page, router, write_csv, languages, api_lifetime.stop.clone()));
+        finishing.spawn(PagePort::serve(page, router, write_export, languages, api_lifetime.stop.clone()));
         let peers = Arc::clone(&cluster);
         let renew = move |identity| {
             api_tls.renew(&identity)?;
@@ -232,14 +232,14 @@ impl Node {
     pub fn run(
         config: Config,
         languages: Languages,
-        write_csv: WriteCsv,
+        write_export: WriteExport,
         liveness: Liveness,
         mut signals: StopSignals,
     ) -> LocalBoxFuture<'static, Result<(), NodeError>> {
         Box::pin(async move {
             let is_named = matches!(config.who(), Who::Name(_));
             let mut node = tokio::select! {
-                node = Box::pin(Self::start(config, languages, write_csv, liveness)) => node?,
+                node = Box::pin(Self::start(config, languages, write_export, liveness)) => node?,
                 name = signals.next() => {
                     // No drain is needed: the node serves no clients yet, and its files are consistent at any moment.
                     tracing::info!(signal = name, "stopped while starting");

@@ -16,7 +16,7 @@ use kvarter_actors::{DEVICE_SETTINGS, DeviceSetting, SettingFormat, SettingStora
 use kvarter_cluster::{Cluster, NodeId, PortTls, TlsIdentity, TlsRefused};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_languages::Languages;
-use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, ProviderError, Proxies, WriteCsv, origin_of};
+use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, ProviderError, Proxies, WriteExport, origin_of};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::net::TcpListener;
@@ -153,7 +153,7 @@ impl PagePort {
     pub(crate) async fn serve(
         port: Option<Self>,
         api: Router,
-        write_csv: WriteCsv,
+        write_export: WriteExport,
         languages: Languages,
         stop: CancellationToken,
     ) {
@@ -161,7 +161,7 @@ impl PagePort {
         let given = |file: PathBuf| Some(file).filter(|file| !file.as_os_str().is_empty());
         let config = PageConfig {
             api,
-            write_csv,
+            write_export,
             admission,
             provider,
             proxies: Proxies::parse(&config.proxies).expect("the settings were checked"),

@@ -45,6 +45,15 @@ impl Summary {
         }
     }
 
+    /// Those of a period's mean, minimum and maximum that tell something of such an attribute.
+    pub fn statistics(self, [mean, minimum, maximum]: [f64; 3]) -> [Option<f64>; 3] {
+        match self {
+            Self::Mean | Self::Decibel => [mean, minimum, maximum].map(Some),
+            Self::Direction => [Some(mean), None, None],
+            Self::Counter | Self::Balance | Self::Amount | Self::State => [None; 3],
+        }
+    }
+
     pub fn named(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|summary| summary.name() == name)
     }

@@ -1,7 +1,8 @@
-//! The files that a node serves: `/twins.csv`, `/history.csv`, `/compare.csv` and `/compare.json`. Their parameters are
-//! the options of `kvarter twin list`, `kvarter twin history` and `kvarter compare show`, without the dashes.
+//! The files that a node serves: `/twins.csv`, `/history.csv`, `/compare.csv`, `/compare.json`, and the first two as
+//! `.parquet`. Their parameters are the options of `kvarter twin list`, `kvarter twin history` and `kvarter compare show`, without the dashes.
 //!
-//! A file is complete in memory before any of it is sent, so a failure cannot look like a short file.
+//! A failure must not look like a short file. So a text is complete in memory before any of it is sent, whereas Parquet,
+//! which is unreadable without its end, is streamed.
 
 use std::collections::HashMap;
 use std::io::{self, Cursor, Write};
@@ -10,6 +11,8 @@ use std::time::Duration;
 use anyhow::ensure;
 use clap::builder::BoolishValueParser;
 use clap::{ArgAction, Parser};
+use futures::SinkExt as _;
+use futures::channel::mpsc;
 use futures::future::LocalBoxFuture;
 use http::Uri;
 use kvarter_api::v1::ErrorReason;
@@ -22,7 +25,7 @@ use tonic::{Code, Status};
 use tonic_types::{ErrorDetails, StatusExt as _};
 
 use crate::compare::{Question, UseTable};
-use crate::history::{Export, Grouping, NameOrId, NotRegistered, Period, Resolution};
+use crate::history::{Export, Grouping, NameOrId, NotRegistered, Period, Remarks, Resolution};
 use crate::mistake::Mistake;
 use crate::query::Query;
 use crate::twins;
@@ -30,7 +33,7 @@ use crate::twins;
 /// Of a file, and of the encoded twins from which it is made.
 const FILE_BYTES_MAX: usize = 32 << 20;
 
-const NO_SUCH_FILE: &str = "the files are /twins.csv, /history.csv, /compare.csv and /compare.json; \
+const NO_SUCH_FILE: &str = "the files are /twins.csv, /twins.parquet, /history.csv, /history.parquet, /compare.csv and /compare.json; \
     for other JSON, see the methods in /openapi.json";
 
 #[derive(Debug, Parser)]
@@ -41,8 +44,6 @@ struct TwinsParameters {
     limit: Option<usize>,
     #[arg(long, value_parser = parse_duration)]
     stale: Option<Duration>,
-    #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
-    decimal_comma: bool,
 }
 
 #[derive(Debug, Parser)]
@@ -59,8 +60,6 @@ struct HistoryParameters {
     by: Resolution,
     #[arg(long)]
     group: Option<Grouping>,
-    #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
-    decimal_comma: bool,
     /// Accept a file although a node warns that values may be missing, or readings were deleted early.
     #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
     incomplete: bool,
@@ -75,23 +74,37 @@ struct CompareParameters {
 }
 
 #[derive(Debug, Parser)]
-struct CompareCsvParameters {
+struct CsvParameters<Content: clap::Args> {
     #[command(flatten)]
-    table: CompareParameters,
+    content: Content,
     #[arg(long, action = ArgAction::Set, value_parser = BoolishValueParser::new(), default_value = "false")]
     decimal_comma: bool,
 }
 
-/// The file at `address`, as the caller of `api` may see it. The future computes for long between its calls.
+/// Sends the file at `address` to `parts`, as the caller of `api` may see it. The future computes for long between its calls.
+pub fn write_file(address: Uri, api: Routes, mut parts: mpsc::Sender<Vec<u8>>) -> LocalBoxFuture<'static, Result<(), Status>> {
+    Box::pin(async move {
+        let mut sink = async move |part| Ok(parts.send(part).await?);
+        let parameters = address.query().unwrap_or_default();
+        let written = match address.path() {
+            "/twins.parquet" => parse::<TwinsParameters>(parameters)?.write_parquet(&Client::within(api), sink).await,
+            "/history.parquet" => parse::<HistoryParameters>(parameters)?.write_parquet(&Client::within(api), sink).await,
+            _ => sink(csv(address, api).await?).await,
+        };
+        written.map_err(status_of)
+    })
+}
+
+/// The CSV or JSON file at `address`.
 pub fn csv(address: Uri, api: Routes) -> LocalBoxFuture<'static, Result<Vec<u8>, Status>> {
     Box::pin(async move {
         let client = Client::within(api);
         let parameters = address.query().unwrap_or_default();
         let mut file = buffer();
         let written = match address.path() {
-            "/twins.csv" => parse::<TwinsParameters>(parameters)?.write(&client, &mut file).await,
-            "/history.csv" => parse::<HistoryParameters>(parameters)?.write(&client, &mut file).await,
-            "/compare.csv" => parse::<CompareCsvParameters>(parameters)?.write(&client, &mut file).await,
+            "/twins.csv" => parse::<CsvParameters<TwinsParameters>>(parameters)?.write(&client, &mut file).await,
+            "/history.csv" => parse::<CsvParameters<HistoryParameters>>(parameters)?.write(&client, &mut file).await,
+            "/compare.csv" => parse::<CsvParameters<CompareParameters>>(parameters)?.write(&client, &mut file).await,
             "/compare.json" => parse::<CompareParameters>(parameters)?.write(&client, &mut file).await,
             _ => return Err(status(Code::NotFound, ErrorReason::NotFound, NO_SUCH_FILE)),
         };
@@ -107,38 +120,64 @@ fn buffer() -> Cursor<Box<[u8]>> {
 }
 
 impl TwinsParameters {
+    async fn selection(&self, client: &Client) -> anyhow::Result<TwinSelection> {
+        Ok(TwinSelection { staleness_max: self.stale.unwrap_or_default(), ..self.query.selection(client).await? })
+    }
+
+    async fn write_parquet(self, client: &Client, sink: impl AsyncFnMut(Vec<u8>) -> anyhow::Result<()>) -> anyhow::Result<()> {
+        Box::pin(twins::write_parquet(self.selection(client).await?, self.limit.unwrap_or(usize::MAX), client, sink)).await
+    }
+}
+
+impl CsvParameters<TwinsParameters> {
     async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
-        let selection = self.query.selection(client).await?;
-        let selection = TwinSelection { staleness_max: self.stale.unwrap_or_default(), ..selection };
+        let Self { content, decimal_comma } = self;
+        let selection = content.selection(client).await?;
         let mut export = twins::begin(buffer(), client).await?;
-        export.show_readings_in_full(self.query.kind.as_deref());
-        twins::read(selection, self.limit.unwrap_or(usize::MAX), &mut export, client).await?;
-        export.write_csv(file, Dialect { decimal_comma: self.decimal_comma })
+        export.show_readings_in_full(content.query.kind.as_deref());
+        twins::read(selection, content.limit.unwrap_or(usize::MAX), &mut export, client).await?;
+        export.write_csv(file, Dialect { decimal_comma })
     }
 }
 
 impl HistoryParameters {
-    async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
-        let Self { device, query, attributes, period, by, group, decimal_comma, incomplete } = self;
-        let span = period.span(time::city_zone(client).await?)?;
+    async fn export<'a>(&self, client: &'a Client) -> anyhow::Result<Export<'a>> {
+        let span = self.period.span(time::city_zone(client).await?)?;
         ensure!(
-            device.is_some() == query.is_all(),
+            self.device.is_some() == self.query.is_all(),
             "name either one device, as device=DISTRICT/DEVICE, or a filter such as kind=garage"
         );
-        let export =
-            Export { client, span, resolution: by, attributes, grouping: group, dialect: Dialect { decimal_comma } };
-        let remarks = Box::pin(export.write(device, &query, file, |_, _| ())).await?;
-        if !incomplete && let Some(cut) = remarks.cut {
+        Ok(Export { client, span, resolution: self.by, attributes: self.attributes.clone(), grouping: self.group.clone() })
+    }
+
+    async fn write_parquet(self, client: &Client, sink: impl AsyncFnMut(Vec<u8>) -> anyhow::Result<()>) -> anyhow::Result<()> {
+        let export = self.export(client).await?;
+        let (table, remarks) = Box::pin(export.write_parquet(self.device.clone(), &self.query, sink, |_, _| ())).await?;
+        self.check_complete(remarks)?;
+        table.finish().await
+    }
+
+    fn check_complete(&self, remarks: Remarks) -> anyhow::Result<()> {
+        if !self.incomplete && let Some(cut) = remarks.cut {
             let message = format!("{cut}. Begin later, or add incomplete=true to get the values that there are");
             return Err(status(Code::OutOfRange, ErrorReason::Gone, &message).into());
         }
         match remarks.gaps.first() {
-            Some(gap) if !incomplete => {
+            Some(gap) if !self.incomplete => {
                 let message = format!("{gap}. Try again, or add incomplete=true to get the values that there are");
                 Err(Status::unavailable(message).into())
             }
             _ => Ok(()),
         }
+    }
+}
+
+impl CsvParameters<HistoryParameters> {
+    async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
+        let Self { content, decimal_comma } = self;
+        let export = content.export(client).await?;
+        let writing = export.write_csv(content.device.clone(), &content.query, file, Dialect { decimal_comma }, |_, _| ());
+        content.check_complete(Box::pin(writing).await?)
     }
 }
 
@@ -153,9 +192,9 @@ impl CompareParameters {
     }
 }
 
-impl CompareCsvParameters {
+impl CsvParameters<CompareParameters> {
     async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
-        Ok(self.table.read(client).await?.write_csv(file, Dialect { decimal_comma: self.decimal_comma })?)
+        Ok(self.content.read(client).await?.write_csv(file, Dialect { decimal_comma: self.decimal_comma })?)
     }
 }
 
@@ -191,7 +230,7 @@ pub(crate) fn parse<P: Parser>(query: &str) -> Result<P, Status> {
 fn status_of(error: anyhow::Error) -> Status {
     if error.downcast_ref::<io::Error>().is_some_and(|error| error.kind() == io::ErrorKind::WriteZero) {
         let message = format!(
-            "this is more than {} MiB: ask for fewer twins or a shorter period, add by=hour, or use the command line",
+            "this is more than {} MiB: ask for fewer twins or a shorter period, add by=hour, or ask for .parquet",
             FILE_BYTES_MAX >> 20
         );
         return status(Code::FailedPrecondition, ErrorReason::Limit, &message);
@@ -231,10 +270,10 @@ mod tests {
     fn parameters_are_the_options_of_the_command_line() {
         let query = "kind=Waste+container&where=fillingLevel%3E0.5&attribute=a,b&attribute=c&from=7d&by=Day\
             &Decimal_Comma=yes";
-        let read = parse::<HistoryParameters>(query).unwrap();
+        let CsvParameters { content: read, decimal_comma } = parse::<CsvParameters<HistoryParameters>>(query).unwrap();
         assert_eq!(read.query.kind.as_deref(), Some("waste_container"));
         assert_eq!(read.attributes, ["a", "b", "c"]);
-        assert_eq!((read.by, read.decimal_comma, read.incomplete), (Resolution::Day, true, false));
+        assert_eq!((read.by, decimal_comma, read.incomplete), (Resolution::Day, true, false));
         assert!(parse::<TwinsParameters>("").unwrap().query.is_all());
     }
 

@@ -1,4 +1,4 @@
-//! Writes the history of devices as CSV: device after device, each in the order of time, or their sums by group.
+//! Writes the history of devices as CSV or Parquet: device after device, each in the order of time, or their sums by group.
 //!
 //! A node reads them in one pass and streams them, so memory holds one message, however long the span is.
 
@@ -6,6 +6,7 @@ mod columns;
 mod groups;
 mod remarks;
 mod span;
+mod table;
 mod times;
 
 use std::collections::BTreeMap;
@@ -17,6 +18,7 @@ use kvarter_api::v1::{Attribute, DeviceHistory, HistoryOutline, KindClass, ReadH
 use kvarter_api::{Client, DeviceName, HistoryStream, TwinSelection};
 use kvarter_conventions::{DeviceId, short};
 use kvarter_import::sheet::{Dialect, Writer};
+use kvarter_kit::time;
 use kvarter_model::Summary;
 
 use self::columns::Columns;
@@ -24,8 +26,10 @@ pub use self::groups::Grouping;
 use self::remarks::Totals;
 pub use self::remarks::{Remarks, cut_warning};
 pub use self::span::{Period, Resolution, Span, read_time};
+use self::table::RowSubject;
 use self::times::Times;
 use crate::mistake::Mistake;
+use crate::parquet::ParquetTable;
 use crate::query::{Query, matches};
 
 pub struct Export<'a> {
@@ -36,7 +40,6 @@ pub struct Export<'a> {
     pub attributes: Vec<String>,
     /// `None`: each device has its own rows.
     pub grouping: Option<Grouping>,
-    pub dialect: Dialect,
 }
 
 /// One device by its id, or all devices that have had one name.
@@ -79,17 +82,17 @@ impl fmt::Display for NotRegistered {
 
 impl Export<'_> {
     /// Writes `device`, or else those of `query`. `progress` gets how many devices are read, and of how many.
-    pub async fn write(
+    pub async fn write_csv(
         self,
         device: Option<NameOrId>,
         query: &Query,
         output: impl Write,
+        dialect: Dialect,
         mut progress: impl FnMut(u32, u32),
     ) -> anyhow::Result<Remarks> {
         let (outline, mut stream) = self.open(device, query).await?;
-        self.check(&outline)?;
         let times = Times::new(self.resolution, self.span.zone().clone(), &outline);
-        let mut writer = Writer::new(output, self.dialect)?;
+        let mut writer = Writer::new(output, dialect)?;
         let mut totals = Totals::default();
         let progress = |read_count| progress(read_count, outline.device_count);
         match &self.grouping {
@@ -97,8 +100,34 @@ impl Export<'_> {
             None => write_devices(&mut writer, &outline, &mut stream, &times, &mut totals, progress).await?,
         }
         writer.finish()?;
+        Ok(self.remarks(totals, &outline))
+    }
+
+    /// Like [`Self::write_csv`], but the caller finishes the file, unless the remarks make it give up.
+    pub async fn write_parquet<Sink: AsyncFnMut(Vec<u8>) -> anyhow::Result<()>>(
+        self,
+        device: Option<NameOrId>,
+        query: &Query,
+        sink: Sink,
+        mut progress: impl FnMut(u32, u32),
+    ) -> anyhow::Result<(ParquetTable<Sink>, Remarks)> {
+        let (outline, mut stream) = self.open(device, query).await?;
+        let subject = match (&self.grouping, self.resolution) {
+            (Some(_), _) => RowSubject::Group,
+            (None, Resolution::Raw) => RowSubject::Reading,
+            (None, _) => RowSubject::Period,
+        };
+        let mut table = ParquetTable::new(&subject.columns(), sink)?;
+        let mut totals = Totals::default();
+        let progress = |read_count| progress(read_count, outline.device_count);
+        subject.write(&mut table, &outline, &mut stream, &mut totals, progress).await?;
+        Ok((table, self.remarks(totals, &outline)))
+    }
+
+    fn remarks(&self, totals: Totals, outline: &HistoryOutline) -> Remarks {
+        let begin = time::from_message(outline.border_times.first().copied().unwrap_or_default());
         let subject = if self.grouping.is_some() { "group" } else { "device" };
-        Ok(totals.into_remarks(&self.span, times.begin(), subject, self.resolution == Resolution::Raw))
+        totals.into_remarks(&self.span, begin, subject, self.resolution == Resolution::Raw)
     }
 
     async fn open(&self, device: Option<NameOrId>, query: &Query) -> anyhow::Result<(HistoryOutline, HistoryStream)> {
@@ -134,6 +163,7 @@ impl Export<'_> {
             }
             bail!(matches::none(&selection, self.client).await);
         }
+        self.check(&outline)?;
         Ok((outline, stream))
     }
 
@@ -168,11 +198,8 @@ async fn write_devices(
         for device in message.devices {
             let name = short(&device.name);
             let indexes = indexes.get(device.kind.as_str()).map_or(&[][..], Vec::as_slice);
-            totals.add_rows(&name, &device.device_id, write_device(writer, &columns, &name, &device, indexes)?);
-            for history in device.attributes {
-                totals.add_marks(history.points.iter().flat_map(|point| &point.marks));
-                totals.add_remarks(history);
-            }
+            let rows = write_device(writer, &columns, &name, &device, indexes)?;
+            totals.add_device(device, rows);
         }
     }
     Ok(())

@@ -1,4 +1,4 @@
-//! Selects twins by the filters that people write, and exports them or their history as CSV.
+//! Selects twins by the filters that people write, and exports them or their history as CSV or Parquet.
 //!
 //! Start at [`query::Query`]. The command line and [`address`], which serves `/twins.csv` and `/history.csv`, share all
 //! of it, so both give the same file. It knows the cluster by its public API alone.
@@ -9,5 +9,6 @@ pub mod compare;
 mod drills;
 pub mod history;
 mod mistake;
+pub mod parquet;
 pub mod query;
 pub mod twins;

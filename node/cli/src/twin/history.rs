@@ -1,6 +1,6 @@
 //! `kvarter twin history`: what an attribute was, and who has done what meanwhile.
 //!
-//! One attribute of one device is shown as [`lines`] or as JSON. [`Export`] writes many as CSV.
+//! One attribute of one device is shown as [`lines`] or as JSON. [`Export`] writes many as CSV or Parquet.
 
 mod lines;
 
@@ -15,6 +15,7 @@ use kvarter_kit::output::Output;
 use kvarter_kit::progress::{Progress, note};
 use kvarter_kit::time;
 
+use super::export::binary_output;
 use crate::json::fields;
 use crate::query::Query;
 use crate::{json, subjects};
@@ -24,6 +25,7 @@ const LINES: u32 = 40;
 const POINTS: u32 = 500;
 
 #[derive(Debug, clap::Args)]
+#[command(group(clap::ArgGroup::new("file").args(["csv", "parquet"])))]
 #[command(after_help = "\
 Examples:
   kvarter twin history quay/lamp-1 dimmingLevel
@@ -33,6 +35,7 @@ Examples:
   kvarter twin history --kind waste_container fillingLevel --since 7d --csv > levels.csv
   kvarter twin history --kind electricity_meter --from 2026-01-01 --by month --csv --decimal-comma > energy.csv
   kvarter twin history --label use=school totalActiveEnergyImport --from 2025-12-01 --by month --group all --csv
+  kvarter twin history --kind heat_meter --since 365d --by hour --parquet > heat.parquet
 
 If there are more values than lines, each line summarizes the time that begins with it, as the kind's `summary` says: \
 the mean over time with the smallest and largest value, the increase of a counter, the mean direction, or how long \
@@ -44,21 +47,24 @@ A name gives the history of each device that has or had it. An id gives that of 
 which values are uncertain or out of range. With --by, it writes whole \
 hours, days or months of the city's time zone, and counters as consumption.")]
 pub(crate) struct HistoryArguments {
-    /// DISTRICT/DEVICE, or the id of a device. With --csv, a filter such as --kind can replace it
+    /// DISTRICT/DEVICE, or the id of a device. In an export, a filter such as --kind can replace it
     device: Option<String>,
-    /// Name of the attribute; `kvarter kind get KIND` shows them. With --csv several, by default all that is measured or computed
+    /// Name of the attribute; `kvarter kind get KIND` shows them. In an export several, by default all that is measured or computed
     #[arg(value_name = "ATTRIBUTE")]
     attributes: Vec<String>,
     #[command(flatten)]
     period: Period,
     /// Maximum number of lines or points [default: 40; 500 with --json]
-    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=10_000), conflicts_with = "csv")]
+    #[arg(long, value_name = "COUNT", value_parser = clap::value_parser!(u32).range(1..=10_000), conflicts_with = "file")]
     points: Option<u32>,
     /// Write CSV for a spreadsheet: a row for each device and time
     #[arg(long)]
     csv: bool,
-    /// What a row of the CSV covers [default: raw]
-    #[arg(long, value_enum, requires = "csv")]
+    /// Write Parquet for DuckDB or pandas: a row for each device, attribute and time
+    #[arg(long, conflicts_with = "decimal_comma")]
+    parquet: bool,
+    /// What a row of the export covers [default: raw]
+    #[arg(long, value_enum, requires = "file")]
     by: Option<Resolution>,
     /// Write the sum and the mean over devices: over `all`, for each `district`, or for each value of `label:NAME`
     #[arg(long, value_name = "GROUP", requires = "by")]
@@ -71,20 +77,27 @@ pub(crate) struct HistoryArguments {
 
 impl HistoryArguments {
     pub(super) async fn run(self, client: &Client, output: Output) -> anyhow::Result<()> {
-        ensure!(!(self.csv && output.is_json()), "choose --csv or --json");
+        let is_export = self.csv || self.parquet;
+        ensure!(!(is_export && output.is_json()), "choose --csv, --parquet or --json");
         let (device, attributes) = self.subjects()?;
         let zone = if output.is_json() { TimeZone::UTC } else { time::city_zone(client).await? };
         let span = self.period.span(zone)?;
-        if self.csv {
+        if is_export {
             ensure!(
                 device.is_some() == self.query.is_all(),
                 "name either one device, as DISTRICT/DEVICE, or a filter such as --kind or --district"
             );
             let resolution = self.by.unwrap_or(Resolution::Raw);
-            let export = Export { client, span, resolution, attributes, grouping: self.group, dialect: self.dialect };
+            let export = Export { client, span, resolution, attributes, grouping: self.group };
             let mut progress = Progress::new();
             let show = |done: u32, all: u32| progress.show(format_args!("{done} of {all} devices are read"));
-            let remarks = export.write(device, &self.query, std::io::stdout(), show).await?;
+            let remarks = if self.csv {
+                export.write_csv(device, &self.query, std::io::stdout(), self.dialect, show).await?
+            } else {
+                let (table, remarks) = Box::pin(export.write_parquet(device, &self.query, binary_output()?, show)).await?;
+                table.finish().await?;
+                remarks
+            };
             remarks.lines.iter().for_each(note);
             return Ok(());
         }

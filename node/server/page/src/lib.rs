@@ -8,7 +8,7 @@ mod admission;
 mod browser_address;
 mod connect;
 mod connection;
-mod csv_files;
+mod exports;
 mod files;
 mod login;
 mod notice;
@@ -47,8 +47,8 @@ use tokio_util::sync::CancellationToken;
 pub use self::admission::{Admission, ApiAddress, Begun, Evidence};
 pub use self::browser_address::{BrowserAddress, Proxies};
 use self::connect::{Api, HttpError};
-use self::csv_files::CsvFiles;
-pub use self::csv_files::WriteCsv;
+use self::exports::ExportFiles;
+pub use self::exports::WriteExport;
 use self::files::{Files, Packed};
 pub use self::origin::origin_of;
 use self::programs::is_for_programs;
@@ -73,7 +73,7 @@ pub struct PageConfig {
     /// Calls of the API. The caller is in the extension [`Session`] or the header `Authorization`, and its address in
     /// [`BrowserAddress`].
     pub api: Router,
-    pub write_csv: WriteCsv,
+    pub write_export: WriteExport,
     pub admission: Arc<dyn Admission>,
     /// Without a provider, people log in only by links. If its settings are unusable, the login page shows the error.
     pub provider: Option<Result<Provider, ProviderError>>,
@@ -100,7 +100,7 @@ pub struct Page {
     api: Api,
     /// In OpenAPI.
     description: OnceLock<Packed>,
-    csv_files: CsvFiles,
+    exports: ExportFiles,
     admission: Arc<dyn Admission>,
     provider: Option<Result<Provider, ProviderError>>,
     proxies: Proxies,
@@ -124,7 +124,7 @@ impl Page {
         Self {
             api: Api { router: config.api, pool },
             description: OnceLock::new(),
-            csv_files: CsvFiles::new(config.write_csv),
+            exports: ExportFiles::new(config.write_export),
             admission: config.admission,
             provider: config.provider,
             proxies: config.proxies,

@@ -98,6 +98,12 @@ pub(crate) fn describe(pool: &DescriptorPool) -> Json {
         file_operation("History", "A row for each device and time.", &[OF_TWINS_AND_HISTORY, OF_CSV, OF_HISTORY], &csv);
     paths.insert("/twins.csv".to_owned(), twins);
     paths.insert("/history.csv".to_owned(), history);
+    let parquet = json!({ crate::exports::PARQUET: { "schema": { "type": "string", "format": "binary" } } });
+    let twins = file_operation("TwinsAsParquet", "A row for each twin.", &[OF_TWINS_AND_HISTORY, OF_TWINS], &parquet);
+    let rows = "A row for each device, attribute and time.";
+    let history = file_operation("HistoryAsParquet", rows, &[OF_TWINS_AND_HISTORY, OF_HISTORY], &parquet);
+    paths.insert("/twins.parquet".to_owned(), twins);
+    paths.insert("/history.parquet".to_owned(), history);
     paths.insert("/compare.csv".to_owned(), file_operation("Compare", compared, &[OF_COMPARISONS, OF_CSV], &csv));
     paths.insert("/compare.json".to_owned(), file_operation("CompareAsJson", compared, &[OF_COMPARISONS], &object));
     schemas.by_name.insert(ERROR.to_owned(), error());

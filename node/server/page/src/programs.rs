@@ -1,5 +1,5 @@
 //! The addresses that programs call with a token, and the page with its session: the API's methods, their description,
-//! and CSV files. Every error is JSON.
+//! and exports. Every error is JSON.
 
 use std::net::IpAddr;
 
@@ -26,17 +26,17 @@ const BEARER: &str = r#"Bearer realm="Kvarter""#;
 const BASIC: &str = r#"Basic realm="Kvarter", charset="UTF-8""#;
 
 pub(crate) fn is_for_programs(path: &str) -> bool {
-    path.starts_with(METHODS) || path.ends_with(".json") || is_csv(path)
+    path.starts_with(METHODS) || path.ends_with(".json") || is_table(path)
 }
 
-fn is_csv(path: &str) -> bool {
-    path.ends_with(".csv")
+fn is_table(path: &str) -> bool {
+    path.ends_with(".csv") || path.ends_with(".parquet")
 }
 
 impl Page {
     pub(crate) async fn answer_program(&self, request: Request<Body>, peer: IpAddr) -> Response {
         // A browser would answer the challenge `Basic` with a dialog, also in the page when its session has ended.
-        let challenges: &[&'static str] = if is_csv(request.uri().path()) { &[BASIC, BEARER] } else { &[BEARER] };
+        let challenges: &[&'static str] = if is_table(request.uri().path()) { &[BASIC, BEARER] } else { &[BEARER] };
         let is_head = request.method() == Method::HEAD;
         let mut response = self.route(request, peer).await.into_response();
         if is_head {
@@ -69,7 +69,7 @@ impl Page {
             return Ok(self.description.get_or_init(packed).answer(&request.headers));
         }
         let requester = self.requester(&request.headers, peer)?;
-        self.csv_files.answer(request.uri.clone(), self.api.routes_for(requester.clone()), &requester).await
+        self.exports.answer(request.uri.clone(), self.api.routes_for(requester.clone()), &requester).await
     }
 
     /// A session comes first, since a proxy or an earlier download may have added a password to a browser's requests.

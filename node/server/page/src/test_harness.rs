@@ -101,7 +101,12 @@ pub(crate) fn page(links: Arc<Links>, admission: &Arc<Everybody>, provider: Opti
 pub(crate) fn config(admission: &Arc<Everybody>, provider: Option<Provider>) -> PageConfig {
     PageConfig {
         api: Router::new(),
-        write_csv: |_, _| Box::pin(async { Ok(b"device\n".to_vec()) }),
+        write_export: |address, _, mut parts| {
+            Box::pin(async move {
+                futures::SinkExt::send(&mut parts, b"device\n".to_vec()).await.unwrap();
+                if address.query() == Some("fails") { Err(tonic::Status::unavailable("a gap")) } else { Ok(()) }
+            })
+        },
         admission: Arc::clone(admission) as Arc<dyn Admission>,
         provider: provider.map(Ok),
         proxies: Proxies::default(),

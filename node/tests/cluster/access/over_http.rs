@@ -127,6 +127,9 @@ async fn an_agency_reads_only_the_garages_as_json_and_as_the_csv_of_the_command_
     assert_eq!(agency.file("/twins.json").await.0, 404);
     check_described_parameters(&agency, "/twins.csv").await;
     check_described_parameters(&agency, "/history.csv").await;
+    check_described_parameters(&agency, "/twins.parquet").await;
+    check_described_parameters(&agency, "/history.parquet").await;
+    assert_eq!(agency.file("/history.parquet?device=centre/lamp-1").await.0, 404);
     check_described_parameters(&agency, "/compare.csv").await;
     check_described_parameters(&agency, "/compare.json").await;
 

@@ -7,7 +7,7 @@ use kvarter_api::v1::{Attribute, HistoryPoint};
 use kvarter_conventions::unit_symbol;
 use kvarter_import::sheet::Writer;
 use kvarter_import::value;
-use kvarter_kit::time;
+use kvarter_kit::{quality, time};
 use kvarter_model::Summary;
 
 use super::is_use;
@@ -186,23 +186,10 @@ impl Statistic {
 
 /// The cell in `quality:NAME`. Without `after_gap`, an import of the file would count the step to such a point as use.
 fn marks(point: &HistoryPoint) -> String {
-    match (point.after_gap, quality(point)) {
+    match (point.after_gap, quality::of_point(point)) {
         (false, quality) => quality.to_owned(),
         (true, "good") => "after_gap".to_owned(),
         (true, quality) => format!("after_gap {quality}"),
-    }
-}
-
-/// The quality of a single reading, in the words of an export of twins.
-fn quality(point: &HistoryPoint) -> &'static str {
-    if point.out_of_range {
-        "out_of_range"
-    } else if point.uncertain {
-        "uncertain"
-    } else if point.estimated {
-        "estimated"
-    } else {
-        "good"
     }
 }
 

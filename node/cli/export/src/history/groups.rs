@@ -68,11 +68,8 @@ impl Grouping {
                 if *self == Self::All {
                     "all".clone_into(&mut group.name);
                 }
-                totals.add_rows(&group.name, "", write_group(writer, &attributes, &group, times)?);
-                for attribute in group.attributes {
-                    totals.add_marks(attribute.points.iter().flat_map(|point| &point.marks));
-                    totals.add_remarks(attribute.remarks.unwrap_or_default());
-                }
+                let rows = write_group(writer, &attributes, &group, times)?;
+                totals.add_group(group, rows);
             }
         }
         Ok(())

@@ -3,8 +3,9 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use kvarter_api::v1::TwinHistory;
+use kvarter_api::v1::{DeviceHistory, GroupHistory, TwinHistory};
 use kvarter_conventions::counter::Mark;
+use kvarter_conventions::short;
 use kvarter_kit::{counted, time};
 
 use super::span::Span;
@@ -41,8 +42,25 @@ pub(super) struct Totals {
 }
 
 impl Totals {
+    /// Notes a part of a device's history, which has given so many `rows`.
+    pub(super) fn add_device(&mut self, device: DeviceHistory, rows: usize) {
+        self.add_rows(&short(&device.name), &device.device_id, rows);
+        for history in device.attributes {
+            self.marks.extend(history.points.iter().flat_map(|point| &point.marks).cloned());
+            self.add_remarks(history);
+        }
+    }
+
+    pub(super) fn add_group(&mut self, group: GroupHistory, rows: usize) {
+        self.add_rows(&group.name, "", rows);
+        for attribute in group.attributes {
+            self.marks.extend(attribute.points.into_iter().flat_map(|point| point.marks));
+            self.add_remarks(attribute.remarks.unwrap_or_default());
+        }
+    }
+
     /// The parts of one subject must follow each other. `id` is empty for a group.
-    pub(super) fn add_rows(&mut self, name: &str, id: &str, rows: usize) {
+    fn add_rows(&mut self, name: &str, id: &str, rows: usize) {
         match self.subjects.last_mut() {
             Some(last) if last.name == name && last.id == id => last.rows += rows,
             _ => self.subjects.push(Subject { name: name.to_owned(), id: id.to_owned(), rows }),
@@ -59,11 +77,7 @@ impl Totals {
         if is_shared && !id.is_empty() { format!("{name} ({id})") } else { name.clone() }
     }
 
-    pub(super) fn add_marks<'a>(&mut self, marks: impl Iterator<Item = &'a String>) {
-        self.marks.extend(marks.cloned());
-    }
-
-    pub(super) fn add_remarks(&mut self, history: TwinHistory) {
+    fn add_remarks(&mut self, history: TwinHistory) {
         self.has_formula |= history.attribute.as_ref().is_some_and(|attribute| !attribute.formula.is_empty());
         self.remarks.add_remarks(history);
     }

@@ -30,10 +30,6 @@ impl Times {
         times
     }
 
-    pub(super) fn begin(&self) -> Timestamp {
-        self.borders.first().map_or(Timestamp::UNIX_EPOCH, |(begin, _)| *begin)
-    }
-
     /// Of the columns that [`Self::write_exact`] fills.
     pub(super) fn exact_headings(&self) -> &'static [&'static str] {
         match self.resolution {

@@ -288,11 +288,7 @@ impl HoursPass<'_> {
                 time: begin.into(),
                 end_time: end.into(),
                 amount: point.increase,
-                statistics: match summary {
-                    Summary::Counter | Summary::Amount | Summary::Balance => [None; 3],
-                    Summary::Direction => [Some(point.mean), None, None],
-                    _ => [point.mean, point.minimum, point.maximum].map(Some),
-                },
+                statistics: summary.statistics([point.mean, point.minimum, point.maximum]),
                 reading_count: point.count.try_into().unwrap_or(i32::MAX),
                 marks: (!point.marks.is_empty()).then(|| point.marks.join(" ")),
             })

@@ -137,7 +137,7 @@ async fn every_error_is_json_with_a_fitting_status() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn only_csv_files_make_a_browser_ask_for_a_password() {
+async fn only_exports_make_a_browser_ask_for_a_password() {
     let page = page_with(|_| {});
     for (path, expected) in [("/history.csv", vec![BASIC, BEARER]), (READ, vec![BEARER])] {
         let response = send(&page, Request::get(path), "").await;
@@ -198,11 +198,22 @@ async fn a_download_that_stalls_loses_its_turn_and_fails() {
     to_bytes(stalled.into_body(), usize::MAX).await.unwrap_err();
 }
 
+#[tokio::test]
+async fn a_stream_that_fails_after_its_first_part_does_not_end_like_a_whole_file() {
+    let page = page_with(|_| {});
+    let body_of = async |address: &str| {
+        let response = send(&page, Request::get(address).header("authorization", TOKEN), "").await;
+        to_bytes(response.into_body(), usize::MAX).await
+    };
+    assert_eq!(body_of("/history.parquet").await.unwrap(), "device\n");
+    body_of("/history.parquet?fails").await.unwrap_err();
+}
+
 #[tokio::test(start_paused = true)]
 async fn the_description_has_each_unary_method_and_all_that_they_refer_to() {
     let description = json_of(send(&page_with(|_| {}), Request::get(DESCRIPTION), "").await).await;
     let mut paths = description["paths"].as_object().unwrap().clone();
-    let files = ["/twins.csv", "/history.csv", "/compare.csv", "/compare.json"];
+    let files = ["/twins.csv", "/twins.parquet", "/history.csv", "/history.parquet", "/compare.csv", "/compare.json"];
     assert!(files.iter().all(|file| paths.remove(*file).unwrap()["get"].is_object()));
     let ids: BTreeSet<_> = paths.values().map(|path| path["post"]["operationId"].as_str().unwrap()).collect();
     assert!(ids.len() == paths.len() && ids.contains("TwinService_ListTwins"), "{ids:?}");

@@ -1,4 +1,4 @@
-//! Serves CSV files, and the JSON form of a table. The program says what they contain; here are their limits of time
+//! Serves CSV and Parquet files, and the JSON form of a table. The program says what they contain; here are their limits of time
 //! and concurrency.
 
 use std::collections::BTreeMap;
@@ -9,8 +9,9 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
+use futures::channel::{mpsc, oneshot};
 use futures::future::LocalBoxFuture;
-use futures::stream;
+use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
 use http::header::CONTENT_LENGTH;
 use http::{HeaderValue, StatusCode, Uri};
 use parking_lot::Mutex;
@@ -30,15 +31,16 @@ use crate::requester::Requester;
 const FILES_MAX: usize = 4;
 /// From a request to its answer. Proxies commonly give up after a minute.
 const TIME_MAX: Duration = Duration::from_secs(50);
-/// From the answer to its last byte. A download that stalls must not keep its turn.
+/// From the answer to its last byte, or between two parts of a stream. A download that stalls must not keep its turn.
 const SEND_TIME_MAX: Duration = Duration::from_secs(120);
 const CHUNK_BYTES: usize = 64 << 10;
+pub(crate) const PARQUET: &str = "application/vnd.apache.parquet";
 
-/// Makes the whole file at an address by calls of the API. Its future runs on a thread that may block.
-pub type WriteCsv = fn(Uri, Routes) -> LocalBoxFuture<'static, Result<Vec<u8>, Status>>;
+/// Makes the file at an address by calls of the API, and sends it in parts. Its future runs on a thread that may block.
+pub type WriteExport = fn(Uri, Routes, mpsc::Sender<Vec<u8>>) -> LocalBoxFuture<'static, Result<(), Status>>;
 
-pub(crate) struct CsvFiles {
-    write: WriteCsv,
+pub(crate) struct ExportFiles {
+    write: WriteExport,
     all_turns: Arc<Semaphore>,
     /// By [`Requester::key`].
     own_turns: Mutex<BTreeMap<Vec<u8>, Weak<Semaphore>>>,
@@ -49,13 +51,13 @@ pub(crate) struct CsvFiles {
 /// The requester's permit, and the node's.
 type Turn = [OwnedSemaphorePermit; 2];
 
-struct CsvFile {
+struct WholeFile {
     content: Vec<u8>,
     _turn: Turn,
 }
 
-impl CsvFiles {
-    pub(crate) fn new(write: WriteCsv) -> Self {
+impl ExportFiles {
+    pub(crate) fn new(write: WriteExport) -> Self {
         let all_turns = Arc::new(Semaphore::new(FILES_MAX));
         Self { write, all_turns, own_turns: Mutex::default(), retention_tasks: Mutex::default() }
     }
@@ -67,17 +69,22 @@ impl CsvFiles {
             let text = format!("a node makes {FILES_MAX} files at a time, and one for each token: try again");
             return Err(Status::resource_exhausted(text).into());
         };
+        if address.path().ends_with(".parquet") {
+            return self.stream(address, api, turn, give_up).await;
+        }
         let cancelled = CancellationToken::new();
         let _cancel_when_dropped = cancelled.clone().drop_guard();
         let media_type = if address.path().ends_with(".json") { JSON_ANSWER } else { "text/csv; charset=utf-8" };
         let write = self.write;
         let writing = spawn_blocking(move || {
-            let written = Handle::current().block_on(cancelled.run_until_cancelled(write(address, api)))?;
-            Some(written.map(|content| CsvFile { content, _turn: turn }))
+            let (parts_tx, parts_rx) = mpsc::channel(0);
+            let writing = futures::future::join(write(address, api, parts_tx), parts_rx.concat());
+            let (written, content) = Handle::current().block_on(cancelled.run_until_cancelled(writing))?;
+            Some(written.map(|()| WholeFile { content, _turn: turn }))
         });
         let file = match timeout_at(give_up, writing).await {
             Ok(Ok(Some(file))) => file,
-            Ok(Ok(None) | Err(_)) => Err(Status::internal("the file could not be made; the node's log says why")),
+            Ok(Ok(None) | Err(_)) => Err(not_made()),
             Err(_elapsed) => Err(Status::failed_precondition(format!(
                 "this takes longer than {TIME_MAX:?}: ask for fewer twins or attributes, or use the command line"
             ))),
@@ -88,8 +95,44 @@ impl CsvFiles {
         Ok(response)
     }
 
+    /// Answers with the first part of the file, or at `give_up`. A later failure breaks the connection.
+    async fn stream(&self, address: Uri, api: Routes, turn: Turn, give_up: Instant) -> Result<Response, HttpError> {
+        let cancelled = CancellationToken::new();
+        let cancel_when_dropped = cancelled.clone().drop_guard();
+        let (mut body_tx, mut body_rx) = mpsc::channel::<Vec<u8>>(0);
+        let (outcome_tx, outcome_rx) = oneshot::channel();
+        let write = self.write;
+        // The thread ends when the body is dropped, or has stalled.
+        drop(spawn_blocking(move || {
+            let _turn = turn;
+            let (parts_tx, mut parts_rx) = mpsc::channel(0);
+            let forwarding = async {
+                while let Some(part) = parts_rx.next().await {
+                    let Ok(Ok(())) = timeout(SEND_TIME_MAX, body_tx.send(part)).await else {
+                        return Err(Status::cancelled("the download has stalled"));
+                    };
+                }
+                Ok(())
+            };
+            let writing = futures::future::try_join(write(address, api, parts_tx), forwarding);
+            drop(outcome_tx.send(Handle::current().block_on(cancelled.run_until_cancelled(writing))));
+        }));
+        let failure = outcome_rx.map(|outcome| outcome.ok().flatten().map_or_else(|| Some(not_made()), Result::err));
+        let first = match timeout_at(give_up, body_rx.next()).await {
+            Ok(None) => return Err(failure.await.unwrap_or_else(not_made).into()),
+            Ok(first) => first,
+            Err(_elapsed) => None,
+        };
+        let end = stream::once(failure).filter_map(move |failure| {
+            let _owned = &cancel_when_dropped;
+            std::future::ready(failure.map(Err))
+        });
+        let body = stream::iter(first).chain(body_rx).map(Ok::<_, Status>).chain(end);
+        Ok(crate::answer(StatusCode::OK, PARQUET, Body::from_stream(body)))
+    }
+
     /// The body does not own the file, since nothing polls the body of a stalled download.
-    fn body_of(&self, file: CsvFile) -> Body {
+    fn body_of(&self, file: WholeFile) -> Body {
         let length = file.content.len();
         let file = Arc::new(file);
         let kept = Arc::downgrade(&file);
@@ -122,4 +165,8 @@ impl CsvFiles {
         own_turns.insert(requester.key().to_vec(), Arc::downgrade(&turn));
         turn
     }
+}
+
+fn not_made() -> Status {
+    Status::internal("the file could not be made; the node's log says why")
 }
