@@ -1,4 +1,5 @@
 //! `kvarter edge` with real parts, a real broker and a real cluster. Here is what the scenarios share.
+mod database;
 mod moves;
 mod pilot;
 mod publishing;

@@ -1,5 +1,5 @@
-//! Gives some meters a random past, with every way in which it can change. After each step, the export and a publisher's
-//! target must have the use that a small model has. In the end, so must the summaries.
+//! Gives some meters a random past, with every way in which it can change. After each step, the export, a publisher's
+//! target and a database must have the use that a small model has. In the end, so must the summaries.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -24,6 +24,7 @@ use tokio::task::{JoinSet, LocalSet};
 use tokio::time::sleep;
 
 use self::model::{Meter, Use};
+use crate::database::Database;
 use crate::gateway::Gateway;
 use crate::target::Target;
 use crate::town::Town;
@@ -57,6 +58,7 @@ struct Story {
     deliveries: u32,
     target: Rc<RefCell<Target>>,
     publisher: JoinSet<()>,
+    database: Option<Database>,
     journal: Vec<String>,
 }
 
@@ -96,6 +98,7 @@ impl Story {
             deliveries: 0,
             target: Rc::default(),
             publisher: JoinSet::new(),
+            database: Database::start_if_wanted(),
             journal: Vec::new(),
         };
         story.publish().await;
@@ -262,7 +265,10 @@ impl Story {
         let meters = self.meters.clone();
         Box::pin(self.deliver()).await?;
         self.undo(1).await?;
+        // A database would keep what the restore loses, which the model does not.
+        let database = self.database.take();
         Box::pin(self.check()).await?;
+        self.database = database;
         self.journal.push("restore".to_owned());
         self.publisher = JoinSet::new();
         self.town.restore(&backup).await?;
@@ -273,12 +279,26 @@ impl Story {
 
     async fn check(&self) -> anyhow::Result<()> {
         sleep(SETTLING).await;
+        if let Some(database) = &self.database {
+            Box::pin(database.catch_up(&self.town)).await?;
+        }
         for meter in &self.meters {
             let name = meter.name.short();
             let exported = self.export(meter).await?;
             let expected = meter.hours(QUARTERS / 4);
             let differs = |(one, other): (&f64, &f64)| (one - other).abs() > 1e-4;
             ensure!(!exported.iter().zip(&expected).any(differs), "{name} exports {exported:?}, not {expected:?}");
+            if let Some(database) = &self.database {
+                let stored = database.hours(&meter.id, time(0), QUARTERS / 4)?;
+                ensure!(!stored.iter().zip(&expected).any(differs), "the database has {stored:?} for {name}, not {expected:?}");
+                let values = database.values(&meter.id)?;
+                let is_right = if meter.counts.is_empty() {
+                    values.len() == meter.intervals().len()
+                } else {
+                    values.iter().eq(meter.counts.iter().map(|(_, count)| count))
+                };
+                ensure!(is_right, "the database has the counts {values:?} for {name}");
+            }
 
             let target = self.target.borrow();
             let own = |rows: &BTreeMap<_, serde_json::Value>| {

@@ -11,6 +11,7 @@
 
 mod checks;
 mod corrections;
+mod database;
 mod formulas;
 mod gateway;
 mod kinds;
@@ -69,7 +70,7 @@ fn runtime(seed: u64) -> Runtime {
     // Seed the runtime, so that `select!` polls its branches in a reproducible order.
     #[cfg(tokio_unstable)]
     builder.rng_seed(tokio::runtime::RngSeed::from_bytes(&seed.to_le_bytes()));
-    builder.enable_time().start_paused(true).build().expect("this runtime needs nothing")
+    builder.enable_all().start_paused(true).build().expect("the system allows a runtime")
 }
 
 /// Returns the journal of what happened, and the first difference or error.

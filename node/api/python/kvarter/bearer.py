@@ -30,8 +30,11 @@ class Token(grpc.AuthMetadataPlugin):
 
     def __call__(self, _context: grpc.AuthMetadataContext, callback: grpc.AuthMetadataPluginCallback) -> None:
         """Runs in a thread of gRPC."""
+        callback((("authorization", f"Bearer {self.current()}"),), None)
+
+    def current(self) -> str:
         self._refresh()
-        callback((("authorization", f"Bearer {self._text}"),), None)
+        return self._text
 
     async def was_rotated(self, begun: float) -> bool:
         """Whether a rotation explains the refusal of a call that began at `begun`, by `time.monotonic`.

@@ -213,10 +213,12 @@ class Client:
         source = Path(token_file) if token_file else token
         if not source and (certificate is None or key is None):
             raise ValueError("a client needs a token, or `certificate` and `key`")
-        self._token = Token(source) if source else None
+        self.token = Token(source) if source else None
+        self.authority = ca
+        """The certificates with which it verifies nodes."""
         self._credentials = grpc.ssl_channel_credentials(ca, key or None, certificate or None)
-        if self._token:
-            of_calls = grpc.metadata_call_credentials(self._token)
+        if self.token:
+            of_calls = grpc.metadata_call_credentials(self.token)
             self._credentials = grpc.composite_channel_credentials(self._credentials, of_calls)
         self._options: list[tuple[str, Any]] = [("grpc.max_receive_message_length", ANSWER_BYTES_MAX), *KEEPALIVE]
         if server_name:
@@ -619,9 +621,9 @@ class Client:
         return self._nodes.address(node)
 
     async def _is_due_to_rotation(self, error: KvarterError, begun: float) -> bool:
-        if self._token is None or error.code != grpc.StatusCode.UNAUTHENTICATED:
+        if self.token is None or error.code != grpc.StatusCode.UNAUTHENTICATED:
             return False
-        return await self._token.was_rotated(begun)
+        return await self.token.was_rotated(begun)
 
     async def _registered(self, device: str) -> twin_pb2.Device:
         """The registered data of a device; empty if there is none."""
