@@ -56,7 +56,7 @@ def _connection(page: str, authority: bytes) -> HTTPConnection:
         trust = ssl.create_default_context()
         trust.load_verify_locations(cadata=authority.decode())
         return HTTPSConnection(address.netloc, timeout=SILENCE_MAX_S, context=trust)
-    if address.scheme == "http" and is_loopback(address.hostname or ""):
+    if address.scheme == "http" and is_loopback(f"{address.hostname}:{address.port}"):
         return HTTPConnection(address.netloc, timeout=SILENCE_MAX_S)
     raise ValueError(f"the token goes only to HTTPS or to this machine, and the page is at `{page}`: set `page`")
 

@@ -66,6 +66,7 @@ pages! {
     guide_prices_weather: "node/docs/guide/prices-weather.md",
     guide_schedules: "node/docs/guide/schedules.md",
     guide_security: "node/docs/guide/security.md",
+    guide_sql: "node/docs/guide/sql.md",
     guide_sunspec: "node/docs/guide/sunspec.md",
     guide_switch_on: "node/docs/guide/switch-on.md",
     guide_town_settings: "node/docs/guide/town-settings.md",
