@@ -36,7 +36,10 @@ impl Postgres {
         let is_root = folder.path().metadata().expect("it exists").uid() == 0;
         let server = Self { folder, host, is_root };
         server.give_away("");
-        server.run("initdb", &["--pgdata=data", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync"]);
+        server.run(
+            "initdb",
+            &["--pgdata=data", "--username=postgres", "--auth=trust", "--encoding=UTF8", "--no-locale", "--no-sync"],
+        );
         let identity = Authority::new().issue("database", &[&host.to_string()]);
         let settings = format!(
             "listen_addresses = '{host}'\nport = {PORT}\nunix_socket_directories = '{}'\nssl = on\nfsync = off\ntimezone = UTC\n",
@@ -105,7 +108,8 @@ impl Postgres {
         let mut psql = self.command("psql");
         psql.args(["--no-psqlrc", "--quiet", "--no-align", "--tuples-only", "--set=ON_ERROR_STOP=1", "--port", PORT]);
         psql.arg("--host").arg(self.folder.path()).args([database, user]);
-        let mut psql = psql.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("psql starts");
+        let mut psql =
+            psql.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("psql starts");
         // It ends early if it cannot connect, and then says why.
         drop(psql.stdin.take().expect("it is piped").write_all(statements.as_bytes()));
         let output = psql.wait_with_output().expect("psql ends");
@@ -121,7 +125,8 @@ impl Postgres {
     }
 
     fn command(&self, program: &str) -> Command {
-        let versions = fs::read_dir(DEBIANS_VERSIONS).into_iter().flatten().flatten().map(|version| version.path().join("bin"));
+        let versions =
+            fs::read_dir(DEBIANS_VERSIONS).into_iter().flatten().flatten().map(|version| version.path().join("bin"));
         let folder = versions.filter(|folder| folder.join("initdb").exists()).max().unwrap_or_default();
         let mut command = Command::new(folder.join(program));
         command.current_dir(self.folder.path()).env("HOME", self.folder.path());

@@ -16,7 +16,9 @@ use kvarter_actors::{DEVICE_SETTINGS, DeviceSetting, SettingFormat, SettingStora
 use kvarter_cluster::{Cluster, NodeId, PortTls, TlsIdentity, TlsRefused};
 use kvarter_conventions::time::SECOND_US;
 use kvarter_languages::Languages;
-use kvarter_page::{Links, Neighbour, Nodes, Page, PageConfig, Provider, ProviderError, Proxies, WriteExport, origin_of};
+use kvarter_page::{
+    Links, Neighbour, Nodes, Page, PageConfig, Provider, ProviderError, Proxies, WriteExport, origin_of,
+};
 use parking_lot::Mutex;
 use serde_json::json;
 use tokio::net::TcpListener;

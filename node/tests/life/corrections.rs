@@ -290,7 +290,10 @@ impl Story {
             ensure!(!exported.iter().zip(&expected).any(differs), "{name} exports {exported:?}, not {expected:?}");
             if let Some(database) = &self.database {
                 let stored = database.hours(&meter.id, time(0), QUARTERS / 4)?;
-                ensure!(!stored.iter().zip(&expected).any(differs), "the database has {stored:?} for {name}, not {expected:?}");
+                ensure!(
+                    !stored.iter().zip(&expected).any(differs),
+                    "the database has {stored:?} for {name}, not {expected:?}"
+                );
                 let values = database.values(&meter.id)?;
                 let is_right = if meter.counts.is_empty() {
                     values.len() == meter.intervals().len()

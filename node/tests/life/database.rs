@@ -31,7 +31,11 @@ impl Database {
             let give_up = RealInstant::now() + WAIT_MAX;
             let query = format!("SELECT complete_until > '{began}' FROM kvarter.status");
             while self.0.query("kvarter", &query).as_deref() != Ok("t") {
-                ensure!(RealInstant::now() < give_up, "it stays behind: {:?}", self.0.query("kvarter", "TABLE kvarter.status"));
+                ensure!(
+                    RealInstant::now() < give_up,
+                    "it stays behind: {:?}",
+                    self.0.query("kvarter", "TABLE kvarter.status")
+                );
                 for _ in 0..STEPS_PER_LOOK {
                     spawn_blocking(|| std::thread::park_timeout(Duration::from_millis(1))).await?;
                     advance(STEP).await;

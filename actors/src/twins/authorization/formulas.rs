@@ -135,7 +135,10 @@ impl Authorization<'_> {
     }
 
     fn has_guarded_formulas(self) -> bool {
-        self.catalog.formulas().valid().any(|formula| formula.document.is_released || !formula.document.users.is_empty())
+        self.catalog
+            .formulas()
+            .valid()
+            .any(|formula| formula.document.is_released || !formula.document.users.is_empty())
     }
 
     /// `None` stands for a device that does not exist.

@@ -82,13 +82,19 @@ struct CsvParameters<Content: clap::Args> {
 }
 
 /// Sends the file at `address` to `parts`, as the caller of `api` may see it. The future computes for long between its calls.
-pub fn write_file(address: Uri, api: Routes, mut parts: mpsc::Sender<Vec<u8>>) -> LocalBoxFuture<'static, Result<(), Status>> {
+pub fn write_file(
+    address: Uri,
+    api: Routes,
+    mut parts: mpsc::Sender<Vec<u8>>,
+) -> LocalBoxFuture<'static, Result<(), Status>> {
     Box::pin(async move {
         let mut sink = async move |part| Ok(parts.send(part).await?);
         let parameters = address.query().unwrap_or_default();
         let written = match address.path() {
             "/twins.parquet" => parse::<TwinsParameters>(parameters)?.write_parquet(&Client::within(api), sink).await,
-            "/history.parquet" => parse::<HistoryParameters>(parameters)?.write_parquet(&Client::within(api), sink).await,
+            "/history.parquet" => {
+                parse::<HistoryParameters>(parameters)?.write_parquet(&Client::within(api), sink).await
+            }
             _ => sink(csv(address, api).await?).await,
         };
         written.map_err(status_of)
@@ -124,8 +130,13 @@ impl TwinsParameters {
         Ok(TwinSelection { staleness_max: self.stale.unwrap_or_default(), ..self.query.selection(client).await? })
     }
 
-    async fn write_parquet(self, client: &Client, sink: impl AsyncFnMut(Vec<u8>) -> anyhow::Result<()>) -> anyhow::Result<()> {
-        Box::pin(twins::write_parquet(self.selection(client).await?, self.limit.unwrap_or(usize::MAX), client, sink)).await
+    async fn write_parquet(
+        self,
+        client: &Client,
+        sink: impl AsyncFnMut(Vec<u8>) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
+        Box::pin(twins::write_parquet(self.selection(client).await?, self.limit.unwrap_or(usize::MAX), client, sink))
+            .await
     }
 }
 
@@ -147,18 +158,31 @@ impl HistoryParameters {
             self.device.is_some() == self.query.is_all(),
             "name either one device, as device=DISTRICT/DEVICE, or a filter such as kind=garage"
         );
-        Ok(Export { client, span, resolution: self.by, attributes: self.attributes.clone(), grouping: self.group.clone() })
+        Ok(Export {
+            client,
+            span,
+            resolution: self.by,
+            attributes: self.attributes.clone(),
+            grouping: self.group.clone(),
+        })
     }
 
-    async fn write_parquet(self, client: &Client, sink: impl AsyncFnMut(Vec<u8>) -> anyhow::Result<()>) -> anyhow::Result<()> {
+    async fn write_parquet(
+        self,
+        client: &Client,
+        sink: impl AsyncFnMut(Vec<u8>) -> anyhow::Result<()>,
+    ) -> anyhow::Result<()> {
         let export = self.export(client).await?;
-        let (table, remarks) = Box::pin(export.write_parquet(self.device.clone(), &self.query, sink, |_, _| ())).await?;
+        let (table, remarks) =
+            Box::pin(export.write_parquet(self.device.clone(), &self.query, sink, |_, _| ())).await?;
         self.check_complete(remarks)?;
         table.finish().await
     }
 
     fn check_complete(&self, remarks: Remarks) -> anyhow::Result<()> {
-        if !self.incomplete && let Some(cut) = remarks.cut {
+        if !self.incomplete
+            && let Some(cut) = remarks.cut
+        {
             let message = format!("{cut}. Begin later, or add incomplete=true to get the values that there are");
             return Err(status(Code::OutOfRange, ErrorReason::Gone, &message).into());
         }
@@ -176,7 +200,8 @@ impl CsvParameters<HistoryParameters> {
     async fn write(self, client: &Client, file: impl Write) -> anyhow::Result<()> {
         let Self { content, decimal_comma } = self;
         let export = content.export(client).await?;
-        let writing = export.write_csv(content.device.clone(), &content.query, file, Dialect { decimal_comma }, |_, _| ());
+        let writing =
+            export.write_csv(content.device.clone(), &content.query, file, Dialect { decimal_comma }, |_, _| ());
         content.check_complete(Box::pin(writing).await?)
     }
 }

@@ -124,7 +124,10 @@ impl ColumnType {
             Self::Time => (Physical::INT64, Some(LogicalType::timestamp(true, TimeUnit::MICROS))),
             Self::Boolean => (Physical::BOOLEAN, None),
         };
-        Type::primitive_type_builder(name, physical).with_repetition(Repetition::OPTIONAL).with_logical_type(logical).build()
+        Type::primitive_type_builder(name, physical)
+            .with_repetition(Repetition::OPTIONAL)
+            .with_logical_type(logical)
+            .build()
     }
 
     fn values(self) -> Values {

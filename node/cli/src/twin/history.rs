@@ -94,7 +94,8 @@ impl HistoryArguments {
             let remarks = if self.csv {
                 export.write_csv(device, &self.query, std::io::stdout(), self.dialect, show).await?
             } else {
-                let (table, remarks) = Box::pin(export.write_parquet(device, &self.query, binary_output()?, show)).await?;
+                let (table, remarks) =
+                    Box::pin(export.write_parquet(device, &self.query, binary_output()?, show)).await?;
                 table.finish().await?;
                 remarks
             };

@@ -119,7 +119,9 @@ impl Bookmark {
 
     /// Since when each district is selected, as a filter of the feed states it.
     pub(crate) fn district_times(&self) -> anyhow::Result<BTreeMap<String, prost_types::Timestamp>> {
-        let since = |(name, time_us): (&String, &i64)| Ok((name.clone(), time::to_message(Timestamp::from_microsecond(*time_us)?)));
+        let since = |(name, time_us): (&String, &i64)| {
+            Ok((name.clone(), time::to_message(Timestamp::from_microsecond(*time_us)?)))
+        };
         self.districts.iter().flatten().map(since).collect()
     }
 

@@ -44,7 +44,8 @@ impl<'a> DeviceHistories<'a> {
             };
             match self.items.next() {
                 Some(item) if item.device_id == self.current || self.unseen.remove(&item.device_id) => {
-                    let attributes = kinds.iter().filter(|kind| kind.name == item.kind).flat_map(|kind| &kind.attributes);
+                    let attributes =
+                        kinds.iter().filter(|kind| kind.name == item.kind).flat_map(|kind| &kind.attributes);
                     let histories = attributes.map(|attribute| attribute.name.clone()).zip(item.attributes).collect();
                     self.current.clone_from(&item.device_id);
                     return Ok(Some((item.device_id, histories)));

@@ -96,7 +96,8 @@ impl<'a> ChangedSpans<'a> {
 
     /// For a span that was missed, it adds all erasures of the device, since nothing says when they were made.
     async fn read(&mut self, key: &BatchKey, mut unread: SpanBatch, queue: &DeliveryQueue) -> anyhow::Result<()> {
-        let Some(span) = unread.values().map(|change| change.span.clone()).reduce(|one, other| hull(&one, &other)) else {
+        let Some(span) = unread.values().map(|change| change.span.clone()).reduce(|one, other| hull(&one, &other))
+        else {
             return Ok(());
         };
         let request = ReadHistoryRequest {

@@ -93,7 +93,10 @@ impl PublishOptions {
             return Err(Fault::new("about_people", "--about-people needs the kinds to which it applies, in --kind"));
         }
         if self.about_people && self.postgres.is_some() && self.keep_days.is_none() {
-            return Err(Fault::new("about_people", "say with --keep-days how long the database may keep data about people"));
+            return Err(Fault::new(
+                "about_people",
+                "say with --keep-days how long the database may keep data about people",
+            ));
         }
         Ok(DeviceSelection { filter, about_people: self.about_people })
     }
@@ -111,7 +114,8 @@ impl PublishOptions {
     /// Reads the target's files. Returns it with the key that names it.
     pub(crate) fn target(self) -> Result<(&'static str, Destination), Fault> {
         let http = self.http_target()?;
-        let database = self.postgres.as_ref().map(|address| DatabaseTarget::new(address, Some(&self.mqtt), self.keep_days));
+        let database =
+            self.postgres.as_ref().map(|address| DatabaseTarget::new(address, Some(&self.mqtt), self.keep_days));
         let sender = MqttSender::new(self.mqtt).map_err(|error| Fault::new("broker", error))?;
         match (http, sender, database) {
             (Some((key, target)), None, None) => Ok((key, Destination::Messages(target))),

@@ -178,7 +178,10 @@ impl PublisherPart {
         let mut bookmark = store.load(&self.name).await?;
         // A database has a bookmark of its own, of which the twin shows a copy.
         if let Destination::Database(_) = self.target {
-            ensure!(store.is_upgraded, "a database needs a cluster whose upgrade is finished: see `kvarter cluster status`");
+            ensure!(
+                store.is_upgraded,
+                "a database needs a cluster whose upgrade is finished: see `kvarter cluster status`"
+            );
             return Ok(Beginning { kinds, bookmark, status });
         }
         bookmark.resume(&self.selection.filter.districts, &self.digest(), &status.restores, now())?;
@@ -217,14 +220,16 @@ impl PublisherPart {
                 Destination::Messages(target) => target,
                 Destination::Database(target) => {
                     let (target, name, status, digest, shown) = (&*target, &*self.name, &status, &*digest, &bookmark);
-                    let context = MirrorContext { client, target, name, cluster, status, selection, digest, shown, work, now };
+                    let context =
+                        MirrorContext { client, target, name, cluster, status, selection, digest, shown, work, now };
                     return Box::pin(keep_in_step(context)).await;
                 }
             };
             let kinds = &LatestKinds::new(client, selection, kinds);
             let mut courier = Courier { target, digest: &digest, bookmark: &bookmark, work, failures: 0 };
             let (has_revisions, restores) = (self.has_revisions, bookmark::count(&status.restores));
-            let context = SourceContext { client, cluster, selection, kinds, has_revisions, selected_since, restores, now };
+            let context =
+                SourceContext { client, cluster, selection, kinds, has_revisions, selected_since, restores, now };
             tokio::select! {
                 ended = Box::pin(keep_delivering(context, &mut courier)) => ended,
                 ended = Box::pin(kinds.keep_refreshing()) => ended,

@@ -3,7 +3,9 @@
 use std::sync::{Arc, Mutex};
 
 use jiff::Timestamp;
-use kvarter_api::v1::{Attribute, AttributeReported, Fact, FeedFilter, Kind, Position, Quality, Value, ValueType, fact};
+use kvarter_api::v1::{
+    Attribute, AttributeReported, Fact, FeedFilter, Kind, Position, Quality, Value, ValueType, fact,
+};
 use kvarter_kit::part::{Fault, parse_options};
 use kvarter_kit::time;
 use serde_json::{Value as Json, json};
@@ -23,7 +25,12 @@ pub(crate) const METER: &str = "water_meter";
 const UPSERT: &str = "POST /ngsi-ld/v1/entityOperations/upsert";
 
 pub(crate) fn catalog() -> Vec<Kind> {
-    let attribute = |name: &str| Attribute { number: 1, name: name.to_owned(), r#type: ValueType::Number.into(), ..Attribute::default() };
+    let attribute = |name: &str| Attribute {
+        number: 1,
+        name: name.to_owned(),
+        r#type: ValueType::Number.into(),
+        ..Attribute::default()
+    };
     let kind = |name: &str, about: &str, attributes| Kind {
         name: name.into(),
         about: about.into(),

@@ -64,10 +64,14 @@ mod tests {
         let device = Device {
             name: "districts/quay/devices/meter".to_owned(),
             labels: [("building".to_owned(), "school".to_owned())].into(),
-            properties: [("since".to_owned(), Value::from(60.0)), ("steps".to_owned(), "[1, 2]".to_owned().into())].into(),
+            properties: [("since".to_owned(), Value::from(60.0)), ("steps".to_owned(), "[1, 2]".to_owned().into())]
+                .into(),
             ..Device::default()
         };
         let found = device_properties(&Twin { device: Some(device), ..Twin::default() }, &attributes);
-        assert_eq!(json!(found), json!({ "building": "quay/school", "since": "1970-01-01T00:01:00Z", "steps": [1, 2] }));
+        assert_eq!(
+            json!(found),
+            json!({ "building": "quay/school", "since": "1970-01-01T00:01:00Z", "steps": [1, 2] })
+        );
     }
 }

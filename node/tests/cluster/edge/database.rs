@@ -23,7 +23,8 @@ struct Pair<'a> {
 
 /// The begin of the hour that was so many hours ago.
 fn hours_ago(hours: i64) -> Timestamp {
-    Timestamp::from_second(kvarter_kit::time::now().as_second() / 3_600 * 3_600).unwrap() - SignedDuration::from_hours(hours)
+    Timestamp::from_second(kvarter_kit::time::now().as_second() / 3_600 * 3_600).unwrap()
+        - SignedDuration::from_hours(hours)
 }
 
 impl Pair<'_> {
@@ -46,7 +47,8 @@ impl Pair<'_> {
 
     fn start_publisher(&self, name: &str) -> Server {
         let log = self.cluster.profile().with_file_name(format!("{name}.log"));
-        let mut publish = self.cluster.program(&["publish", "--name", "sql", "--postgres", &self.database.socket_address()]);
+        let mut publish =
+            self.cluster.program(&["publish", "--name", "sql", "--postgres", &self.database.socket_address()]);
         Server { process: start_logged(&mut publish, &log).unwrap(), log }
     }
 
@@ -68,7 +70,9 @@ impl Pair<'_> {
     async fn expect_export(&self, kind: &str, attribute: &str, view: &str, column: &str) {
         self.catch_up().await;
         let (since, until) = (hours_ago(100), hours_ago(0));
-        let export = format!("twin history --kind {kind} {attribute} --csv --by hour --time-zone UTC --from {since} --to {until}");
+        let export = format!(
+            "twin history --kind {kind} {attribute} --csv --by hour --time-zone UTC --from {since} --to {until}"
+        );
         let query = format!(
             "SELECT device, begin_time::timestamp, {column} FROM kvarter.{view} WHERE attribute = '{attribute}' AND begin_time < '{until}'"
         );
@@ -144,16 +148,19 @@ async fn a_database_has_what_the_export_has_and_shows_each_reader_only_its_grant
 
     for flow in [0, 5, 0] {
         pair.report("quay/pump", &format!("flow={flow}")).await;
-        let last = "SELECT clear_time IS NULL FROM kvarter.alarms WHERE device = 'quay/pump' ORDER BY raise_time DESC LIMIT 1";
+        let last =
+            "SELECT clear_time IS NULL FROM kvarter.alarms WHERE device = 'quay/pump' ORDER BY raise_time DESC LIMIT 1";
         pair.expect(last, if flow == 0 { "t" } else { "f" }).await;
     }
     assert_eq!(pair.query("SELECT count(*), count(description) FROM kvarter.alarms"), "2|1");
-    pair.run("twin register quay/order --kind work_order status=open device=pump assignedTo=Berg description=Leak").await;
+    pair.run("twin register quay/order --kind work_order status=open device=pump assignedTo=Berg description=Leak")
+        .await;
     pair.expect("SELECT device, status, description FROM kvarter.work_orders", "quay/pump|open|Leak").await;
     pair.expect("SELECT value FROM kvarter.current_values WHERE attribute = 'flow'", "0").await;
 
     check_grants(&pair);
-    let queries = GUIDE.split("```sql\nSELECT").skip(1).map(|rest| format!("SELECT{}", rest.split("```").next().unwrap()));
+    let queries =
+        GUIDE.split("```sql\nSELECT").skip(1).map(|rest| format!("SELECT{}", rest.split("```").next().unwrap()));
     assert!(queries.inspect(|query| assert_ne!(pair.query(query), "", "{query}")).count() >= 4);
 
     for meter in ["quay/a", "quay/b"] {
@@ -172,14 +179,17 @@ async fn a_database_has_what_the_export_has_and_shows_each_reader_only_its_grant
 }
 
 fn check_grants(pair: &Pair<'_>) {
-    pair.database.query("postgres", "CREATE ROLE anna LOGIN; CREATE ROLE curious LOGIN IN ROLE pg_read_all_data").unwrap();
+    pair.database
+        .query("postgres", "CREATE ROLE anna LOGIN; CREATE ROLE curious LOGIN IN ROLE pg_read_all_data")
+        .unwrap();
     let relations = "SELECT oid::regclass FROM pg_class WHERE relkind IN ('r', 'p', 'v')
         AND relnamespace::regnamespace::text LIKE 'kvarter%' AND relname <> 'status'";
     let counts = pair.query(relations).lines().map(|name| format!("(SELECT count(*) FROM {name})")).collect::<Vec<_>>();
     assert!(counts.len() > 20);
     assert_eq!(pair.database.query("curious", &format!("SELECT {}", counts.join(" + "))).as_deref(), Ok("0"));
     let seen = || {
-        let query = "SELECT string_agg(device, ' ' ORDER BY device), (SELECT count(DISTINCT device) FROM kvarter.readings)
+        let query =
+            "SELECT string_agg(device, ' ' ORDER BY device), (SELECT count(DISTINCT device) FROM kvarter.readings)
             FROM kvarter.devices";
         pair.database.query("anna", query).unwrap()
     };
@@ -226,7 +236,10 @@ async fn a_database_loses_and_doubles_nothing_through_crashes_a_gap_and_restores
     pair.expect(LEVELS, "3 4 5").await;
     assert!(publisher.log().contains("has missed changes"));
     pair.expect_export("pump", "flow", "hourly_means", "mean").await;
-    assert_eq!(pair.query(&format!("SELECT count(*) FROM kvarter.hourly_means WHERE begin_time < '{}'", hours_ago(100))), "0");
+    assert_eq!(
+        pair.query(&format!("SELECT count(*) FROM kvarter.hourly_means WHERE begin_time < '{}'", hours_ago(100))),
+        "0"
+    );
 
     let backup = tempfile::tempdir().unwrap();
     let backup = backup.path().to_str().unwrap();

@@ -93,7 +93,8 @@ impl RowSubject {
         let name = short(&device.name);
         let district = district_of(&device.name).unwrap_or_default();
         for (attribute, history) in attributes.iter().zip(&device.attributes) {
-            let series = [&device.device_id, &name, district, &device.kind, &attribute.name, unit_of(attribute)].map(Cell::text);
+            let series =
+                [&device.device_id, &name, district, &device.kind, &attribute.name, unit_of(attribute)].map(Cell::text);
             let summary = Summary::named(&attribute.summary).unwrap_or(Summary::State);
             for point in &history.points {
                 if self == Self::Reading {
@@ -131,7 +132,7 @@ fn add_group<Sink: AsyncFnMut(Vec<u8>) -> anyhow::Result<()>>(
     for series in &group.attributes {
         let attribute = outline.kinds.iter().flat_map(|kind| &kind.attributes).find(|it| it.name == series.attribute);
         for point in &series.points {
-            let names = [&group.name, &series.attribute, attribute.map_or("", unit_of)].map(Cell::text);
+            let names = [group.name.as_str(), &series.attribute, attribute.map_or("", unit_of)].map(Cell::text);
             let times = [point.begin_time, point.end_time].map(Cell::time);
             let figures = [point.sum, point.mean, point.minimum, point.maximum];
             let figures = figures.map(|figure| Cell::Number((point.device_count > 0).then_some(figure)));

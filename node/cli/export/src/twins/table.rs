@@ -34,7 +34,8 @@ pub async fn write_parquet(
     client: &Client,
     sink: impl AsyncFnMut(Vec<u8>) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
-    let kinds: BTreeMap<String, Kind> = client.kinds().await?.into_iter().map(|kind| (kind.name.clone(), kind)).collect();
+    let kinds: BTreeMap<String, Kind> =
+        client.kinds().await?.into_iter().map(|kind| (kind.name.clone(), kind)).collect();
     let attributes = selection.kind.iter().filter_map(|name| kinds.get(name)).flat_map(|kind| &kind.attributes);
     let typed = Vec::from_iter(attributes.filter(|it| it.property && !fieldbus::is_attribute(&it.name)));
     let headings = Vec::from_iter(typed.iter().map(|attribute| heading(attribute)));
@@ -58,14 +59,17 @@ fn add_twin<Sink: AsyncFnMut(Vec<u8>) -> anyhow::Result<()>>(
     let kind = kinds.get(&device.kind).with_context(|| format!("the kind `{}` is new: try again", device.kind))?;
     let properties = device_properties(twin, &kind.attributes);
     let reported = twin.reported.iter().filter_map(|it| Some((&it.attribute, value_to_json(it.value.as_ref()?))));
-    let objects = [json!(device.labels), json!(properties), json!(BTreeMap::from_iter(reported))].map(|it| it.to_string());
+    let objects =
+        [json!(device.labels), json!(properties), json!(BTreeMap::from_iter(reported))].map(|it| it.to_string());
     let values = typed.iter().map(|attribute| (column_type(attribute), properties.get(attribute.name.as_str())));
     let texts = Vec::from_iter(values.clone().map(|(_, value)| value.map(Json::to_string)));
     let name = short(&device.name);
-    let (district, title) = (district_of(&device.name).unwrap_or_default(), device.title.as_deref().unwrap_or_default());
+    let (district, title) =
+        (district_of(&device.name).unwrap_or_default(), device.title.as_deref().unwrap_or_default());
     let names = [&twin.device_id, &name, district, &device.kind, title].map(Cell::text);
     let place = [device.location.map(|it| it.latitude), device.location.map(|it| it.longitude)].map(Cell::Number);
-    let own = values.zip(&texts).map(|((r#type, value), text)| cell(r#type, value.unwrap_or(&Json::Null), text.as_deref()));
+    let own =
+        values.zip(&texts).map(|((r#type, value), text)| cell(r#type, value.unwrap_or(&Json::Null), text.as_deref()));
     table.add_row(names.into_iter().chain(place).chain(objects.iter().map(|object| Cell::text(object))).chain(own));
     Ok(())
 }

@@ -87,9 +87,7 @@ impl Table {
                     table.current_measurements += usize::from(row.last() != Some(&Json::Null));
                     let reported = twin.reported.iter().find(|reported| reported.attribute == attribute.name);
                     row.push(time_cell(reported.and_then(|it| Timestamp::from_second(it.observe_time?.seconds).ok())));
-                    row.push(json!(
-                        reported.map(|it| kvarter_kit::quality::name(it.quality()).to_owned())
-                    ));
+                    row.push(json!(reported.map(|it| kvarter_kit::quality::name(it.quality()).to_owned())));
                 }
             }
             row.push(json!(twin.device.as_ref().map(|device| device.title()).filter(|title| !title.is_empty())));

@@ -74,12 +74,17 @@ impl StoredCatalog {
 
     #[cfg(test)]
     pub(super) fn numbered(kinds: PublishedKinds) -> Self {
-        let numbers = kinds.values().map(|kind| (kind.name.clone(), kind.attributes.keys().cloned().zip(1..).collect()));
+        let numbers =
+            kinds.values().map(|kind| (kind.name.clone(), kind.attributes.keys().cloned().zip(1..).collect()));
         Self { numbers: numbers.collect(), kinds, stored: String::new() }
     }
 
     /// Stores `kinds`, and has the history of their new attributes loaded. Returns whether an attribute has changed.
-    pub(super) async fn update(&mut self, transaction: &Transaction<'_>, kinds: PublishedKinds) -> anyhow::Result<bool> {
+    pub(super) async fn update(
+        &mut self,
+        transaction: &Transaction<'_>,
+        kinds: PublishedKinds,
+    ) -> anyhow::Result<bool> {
         let rows = json(&Vec::from_iter(kinds.values().flat_map(rows_of)));
         self.kinds = kinds;
         if rows == self.stored {

@@ -69,7 +69,8 @@ impl FeedChanges {
         let row = ReadingRow::new(series, observed, value, quality_name(reported.quality()));
         if !reported.late {
             let mut current = CurrentRow::new(row.clone());
-            current.open_from = self.values.get(&series).map_or(current.open_from, |it| it.open_from.min(current.open_from));
+            current.open_from =
+                self.values.get(&series).map_or(current.open_from, |it| it.open_from.min(current.open_from));
             self.values.insert(series, current);
         }
         if reported.late || fact.imported || time_of(fact).duration_since(observed) > DIRECT_AGE_MAX {
@@ -99,13 +100,14 @@ impl FeedChanges {
 
     /// Leaves out the readings before `kept_from`.
     pub(super) async fn write(mut self, transaction: &Transaction<'_>, kept_from: Timestamp) -> anyhow::Result<()> {
-        self.readings.retain(|(_, time), _| *time >= kept_from.into());
+        self.readings.retain(|(_, time), _| *time >= time::system_time(kept_from));
         rows::add_partitions(transaction, self.readings.values()).await?;
         rows::merge(transaction, self.readings.values()).await?;
         rows::merge(transaction, self.values.values()).await?;
         erasure::apply(transaction, &self.erasures).await?;
         devices::retire(transaction, &self.retirements).await?;
-        let late = self.late.iter().map(|((device, name), span)| PendingSpan::new(*device, name, span, SpanCause::Added));
+        let late =
+            self.late.iter().map(|((device, name), span)| PendingSpan::new(*device, name, span, SpanCause::Added));
         self.spans.extend(late);
         pending::add(transaction, &self.spans).await
     }
@@ -123,7 +125,8 @@ mod tests {
     #[test]
     fn only_new_readings_are_stored_directly_and_the_others_are_left_to_history() {
         let catalog = StoredCatalog::numbered(kinds());
-        let level = |number| Fact { device_id: "dev_0000000000000007".to_owned(), ..reported("bin", "fillingLevel", number) };
+        let level =
+            |number| Fact { device_id: "dev_0000000000000007".to_owned(), ..reported("bin", "fillingLevel", number) };
         let mut changes = FeedChanges::default();
         for fact in [level(8), level(9), Fact { imported: true, ..level(5) }, Fact { imported: true, ..level(2) }] {
             changes.add(&fact, &catalog);

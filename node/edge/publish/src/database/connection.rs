@@ -56,7 +56,11 @@ impl DatabaseTarget {
             config.ssl_mode(if needs_tls { SslMode::Require } else { SslMode::Disable });
         }
         let tls = tls::client(trust, identity).map_err(|error| Fault::new("certificate", error))?;
-        config.application_name("kvarter").keepalives_idle(KEEPALIVE).keepalives_interval(KEEPALIVE).keepalives_retries(3);
+        config
+            .application_name("kvarter")
+            .keepalives_idle(KEEPALIVE)
+            .keepalives_interval(KEEPALIVE)
+            .keepalives_retries(3);
         Ok(Self { config, tls: MakeRustlsConnect::new(tls), keep_days })
     }
 
@@ -96,7 +100,10 @@ fn parse(address: &str) -> anyhow::Result<Config> {
     let address = address.replace("sslmode=verify-full", "sslmode=require");
     let config: Config = address.parse().context(FORM)?;
     ensure!(!config.get_hosts().is_empty() && config.get_dbname().is_some(), FORM);
-    ensure!(config.get_password().is_none(), "the address has a password: put that into a file, and set --password-file");
+    ensure!(
+        config.get_password().is_none(),
+        "the address has a password: put that into a file, and set --password-file"
+    );
     Ok(config)
 }
 

@@ -151,12 +151,14 @@ pub(super) async fn copy(
     let mut deletions = Vec::new();
     if batch.cause == SpanCause::HoursDue {
         let number = repair.catalog.number(&kind.name, &batch.attribute);
-        let span_of = |key: &DeviceKey| Some(((*key, number?), (&batch.attribute, batch.devices[key].span.start..repair.now)));
+        let span_of =
+            |key: &DeviceKey| Some(((*key, number?), (&batch.attribute, batch.devices[key].span.start..repair.now)));
         wanted.extend(done.iter().filter_map(span_of));
     } else {
         for (series, extent) in extents.iter().filter(|(_, it)| kind.summary(&it.attribute) != Summary::State) {
             let span = &batch.devices[&series.0].span;
-            deletions.extend(withdrawn(extent, span, batch.cause).into_iter().map(|span| SeriesSpan::new(*series, &span)));
+            deletions
+                .extend(withdrawn(extent, span, batch.cause).into_iter().map(|span| SeriesSpan::new(*series, &span)));
             let changed = changed(extent, span, kind.is_counter(&extent.attribute));
             wanted.extend(changed.map(|changed| (*series, (&extent.attribute, changed))));
         }
@@ -164,17 +166,22 @@ pub(super) async fn copy(
     if !deletions.is_empty() {
         repair.transaction.execute(DELETE, &[&json(&deletions)]).await?;
     }
-    let Some(span) = wanted.values().map(|(_, span)| span.clone()).reduce(|one, other| hull(&one, &other)) else { return Ok(0) };
+    let Some(span) = wanted.values().map(|(_, span)| span.clone()).reduce(|one, other| hull(&one, &other)) else {
+        return Ok(0);
+    };
     let begin = span.start.clamp(repair.now - AGE_MAX, repair.now - TICK);
     let reaches_now = span.end >= repair.now;
     let span = begin..span.end.clamp(begin + TICK, repair.now);
     let attributes = Vec::from_iter(BTreeSet::from_iter(wanted.values().map(|(name, _)| (*name).clone())));
     let devices = BTreeSet::from_iter(wanted.keys().map(|(key, _)| *key));
     let histories = |period: HistoryPeriod, span: &Range<Timestamp>| {
-        let request = ReadHistoryRequest { attributes: attributes.clone(), period: period.into(), ..Default::default() };
+        let request =
+            ReadHistoryRequest { attributes: attributes.clone(), period: period.into(), ..Default::default() };
         repair.histories(batch, devices.iter().copied(), span, request)
     };
-    let open = wanted.keys().map(|&(device, attribute)| ((device, attribute), OpenHours { device, attribute, ..OpenHours::default() }));
+    let open = wanted
+        .keys()
+        .map(|&(device, attribute)| ((device, attribute), OpenHours { device, attribute, ..OpenHours::default() }));
     let mut pass = HoursPass { repair, batch, kind, open: open.collect(), days_until: None };
     let row_count = Box::pin(pass.copy_hours(histories(HistoryPeriod::Hour, &span))).await?;
     if let Some(until) = pass.days_until.filter(|until| *until > span.start) {
@@ -255,13 +262,20 @@ impl HoursPass<'_> {
         while let Some((id, histories)) = histories.next().await? {
             for (attribute, history) in histories {
                 let Some(series) = self.wanted(&id, &attribute) else { continue };
-                let Some(until) = history.sums_until_time.map(|until| time::from_message(until).into()) else { continue };
+                let Some(until) = history.sums_until_time.map(|until| time::system_time(time::from_message(until)))
+                else {
+                    continue;
+                };
                 let mut rows = self.rows_of(series, &attribute, &history);
                 rows.retain(|row| row.amount.is_some() && row.time <= until);
                 let mut days = Vec::new();
                 rows::add_partitions(self.repair.transaction, rows.iter()).await?;
                 for PeriodRow { time, end_time, amount, marks, .. } in rows {
-                    days.push(SeriesSpan { amount, marks, ..SeriesSpan::new(series, &(time.try_into()?..end_time.try_into()?)) });
+                    days.push(SeriesSpan {
+                        amount,
+                        marks,
+                        ..SeriesSpan::new(series, &(time.try_into()?..end_time.try_into()?))
+                    });
                 }
                 self.repair.transaction.execute(ADD_DAYS, &[&json(&days)]).await?;
             }
@@ -285,8 +299,8 @@ impl HoursPass<'_> {
             }
             Some(PeriodRow {
                 series,
-                time: begin.into(),
-                end_time: end.into(),
+                time: time::system_time(begin),
+                end_time: time::system_time(end),
                 amount: point.increase,
                 statistics: summary.statistics([point.mean, point.minimum, point.maximum]),
                 reading_count: point.count.try_into().unwrap_or(i32::MAX),
@@ -303,7 +317,8 @@ impl HoursPass<'_> {
         }
         let Some((open, last)) = self.open.get_mut(&series).zip(history.points.last()) else { return };
         open.open_from = begin_of(last);
-        open.due_time = last.end_time.map(|end| time::from_message(end) + END_MARGIN).filter(|due| *due > self.repair.now);
+        open.due_time =
+            last.end_time.map(|end| time::from_message(end) + END_MARGIN).filter(|due| *due > self.repair.now);
         open.rest_from = if self.kind.is_counter(attribute) {
             history.points.iter().rfind(|point| point.increase > Some(0.0)).and_then(begin_of).or(open.rest_from)
         } else {

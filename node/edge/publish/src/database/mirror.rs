@@ -63,7 +63,8 @@ pub(super) struct Mirror<'a> {
 impl Mirror<'_> {
     pub(super) async fn run(context: MirrorContext<'_>) -> anyhow::Result<!> {
         let MirrorContext { client, target, name, status, .. } = context;
-        let (mut store, mut position) = timeout(TURN_TIME_MAX, Box::pin(DatabaseStore::open(target, name, &status.town))).await??;
+        let (mut store, mut position) =
+            timeout(TURN_TIME_MAX, Box::pin(DatabaseStore::open(target, name, &status.town))).await??;
         let is_restored = !position.cluster.is_empty() && position.cluster != context.cluster;
         let selection = Box::pin(resume(&mut position, is_restored, context)).await?;
         let mut mirror = Mirror {
@@ -106,7 +107,12 @@ impl Mirror<'_> {
         }
     }
 
-    async fn turn(&mut self, store: &mut DatabaseStore, devices: &mut Messages, records: &mut Messages) -> anyhow::Result<()> {
+    async fn turn(
+        &mut self,
+        store: &mut DatabaseStore,
+        devices: &mut Messages,
+        records: &mut Messages,
+    ) -> anyhow::Result<()> {
         let is_behind = Box::pin(self.store_facts(store, devices, records)).await?;
         // The feed goes first, since it keeps its facts only for a while.
         if is_behind {
@@ -123,7 +129,12 @@ impl Mirror<'_> {
     }
 
     /// Returns whether the feed has further facts that are not recent.
-    async fn store_facts(&mut self, store: &mut DatabaseStore, devices: &mut Messages, records: &mut Messages) -> anyhow::Result<bool> {
+    async fn store_facts(
+        &mut self,
+        store: &mut DatabaseStore,
+        devices: &mut Messages,
+        records: &mut Messages,
+    ) -> anyhow::Result<bool> {
         let MirrorContext { client, now, .. } = self.context;
         if self.checkpoint.is_none() {
             let time = now() - REPLICA_LAG;
@@ -210,7 +221,8 @@ impl Mirror<'_> {
 
     async fn expire(&mut self, transaction: &Transaction<'_>) -> anyhow::Result<()> {
         if let Some(days) = self.context.target.keep_days {
-            let row = transaction.query_one("SELECT expire($1, $2)", &[&(self.context.now)(), &i32::from(days)]).await?;
+            let row =
+                transaction.query_one("SELECT expire($1, $2)", &[&(self.context.now)(), &i32::from(days)]).await?;
             self.kept_from = row.get(0);
         }
         Ok(())
@@ -244,7 +256,12 @@ impl Mirror<'_> {
         let mut transaction = store.begin().await?;
         let batches = pending::first(&transaction, self.spans_max).await?;
         let undone = if batches.iter().any(|batch| batch.cause == SpanCause::Withdrawn) {
-            imports(self.context.client).await?.into_iter().filter(|it| it.undo_time.is_some()).map(|it| it.id).collect()
+            imports(self.context.client)
+                .await?
+                .into_iter()
+                .filter(|it| it.undo_time.is_some())
+                .map(|it| it.id)
+                .collect()
         } else {
             Vec::new()
         };
@@ -255,7 +272,9 @@ impl Mirror<'_> {
             for (key, device) in &batch.devices {
                 match &repaired {
                     // A node may still be reading its log. A warning that lasts would never end.
-                    Some(repaired) if repaired.doubted.contains(key) && device.attempts == 0 => postponed.extend(&device.ids),
+                    Some(repaired) if repaired.doubted.contains(key) && device.attempts == 0 => {
+                        postponed.extend(&device.ids)
+                    }
                     Some(repaired) if repaired.done.contains(key) => finished.extend(&device.ids),
                     Some(_) => {}
                     None => postponed.extend(&device.ids),
@@ -277,7 +296,11 @@ impl Mirror<'_> {
         }
         if let Some((row_count, logged)) = self.progress.as_mut().filter(|(_, at)| at.elapsed() >= PROGRESS_INTERVAL) {
             let left: i64 = transaction.query_one("SELECT count(*) FROM pending", &[]).await?.get(0);
-            log(format_args!("has loaded {} of history, with {} to go", counted(row_count, "row"), counted(left, "span")));
+            log(format_args!(
+                "has loaded {} of history, with {} to go",
+                counted(row_count, "row"),
+                counted(left, "span")
+            ));
             *logged = Instant::now();
         }
         self.commit(transaction).await
@@ -293,7 +316,14 @@ impl Mirror<'_> {
     ) -> anyhow::Result<Option<Repaired>> {
         let MirrorContext { client, now, .. } = self.context;
         let attempt = transaction.transaction().await?;
-        let repair = Repair { transaction: &attempt, client, catalog: &self.catalog, undone_imports, kept_from: self.kept_from, now: now() };
+        let repair = Repair {
+            transaction: &attempt,
+            client,
+            catalog: &self.catalog,
+            undone_imports,
+            kept_from: self.kept_from,
+            now: now(),
+        };
         match Box::pin(repair.run(batch, deadline)).await {
             Ok(repaired) => {
                 attempt.commit().await?;
@@ -337,7 +367,11 @@ fn writer<'a>(
 }
 
 /// Prepares `position` for this start. Returns the selection with the times since which it has its districts.
-async fn resume(position: &mut StoredPosition, is_restored: bool, context: MirrorContext<'_>) -> anyhow::Result<DeviceSelection> {
+async fn resume(
+    position: &mut StoredPosition,
+    is_restored: bool,
+    context: MirrorContext<'_>,
+) -> anyhow::Result<DeviceSelection> {
     let MirrorContext { client, status, digest, now, .. } = context;
     let bookmark = &mut position.bookmark;
     if is_restored {
@@ -348,7 +382,9 @@ async fn resume(position: &mut StoredPosition, is_restored: bool, context: Mirro
     bookmark.restores = Some(bookmark::count(&status.restores));
     let mut selection = context.selection.clone();
     selection.filter.district_times = bookmark.district_times()?;
-    for (positions, filter) in [(&mut bookmark.positions, &selection.filter), (&mut position.of_records, &records::filter())] {
+    for (positions, filter) in
+        [(&mut bookmark.positions, &selection.filter), (&mut position.of_records, &records::filter())]
+    {
         let known = if is_restored { BTreeMap::new() } else { std::mem::take(positions) };
         let ends = Box::pin(ends(client, filter)).await?;
         *positions = ends.into_iter().map(|end| (end.shard, known.get(&end.shard).copied().unwrap_or(end))).collect();

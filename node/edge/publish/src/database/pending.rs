@@ -16,7 +16,8 @@ use crate::missed::{COUNTER_LOOKBACK, LOOKBACK, is_changed_since};
 use crate::selection::{PublishedKind, PublishedKinds};
 
 /// All times at which there can be readings, up to the year 9000.
-pub(super) const ALL_TIME: Range<Timestamp> = Timestamp::constant(EARLIEST_S, 0)..Timestamp::constant(221_845_392_000, 0);
+pub(super) const ALL_TIME: Range<Timestamp> =
+    Timestamp::constant(EARLIEST_S, 0)..Timestamp::constant(221_845_392_000, 0);
 /// In place of an attribute's name: all attributes that are not computed.
 pub(super) const ALL_MEASURED: &str = "";
 
@@ -155,7 +156,11 @@ pub(super) async fn add_for_kinds(transaction: &Transaction<'_>, spans: &[KindSp
 }
 
 /// Has the series withdrawn that still have rows of the imports which were undone since `gap`.
-pub(super) async fn add_undone(transaction: &Transaction<'_>, imports: &[Import], gap: Timestamp) -> anyhow::Result<()> {
+pub(super) async fn add_undone(
+    transaction: &Transaction<'_>,
+    imports: &[Import],
+    gap: Timestamp,
+) -> anyhow::Result<()> {
     let insert = "INSERT INTO pending (device, attribute, begin_time, end_time, cause, is_load)
         SELECT device, name, min(time) - interval '1 hour', max(time) + interval '1 microsecond', 'withdrawn', false
         FROM reading JOIN attribute ON number = reading.attribute
@@ -218,7 +223,8 @@ pub(super) async fn remove(transaction: &Transaction<'_>, ids: &[i64]) -> anyhow
 
 /// The delay doubles with each attempt, from ten seconds to three hours.
 pub(super) async fn postpone(transaction: &Transaction<'_>, ids: &[i64]) -> anyhow::Result<()> {
-    let update = "UPDATE pending SET attempts = attempts + 1, due_time = now() + interval '10 s' * 2 ^ least(attempts, 10)
+    let update =
+        "UPDATE pending SET attempts = attempts + 1, due_time = now() + interval '10 s' * 2 ^ least(attempts, 10)
         WHERE is_load IN (false, true) AND id = ANY ($1)";
     transaction.execute(update, &[&ids]).await?;
     Ok(())

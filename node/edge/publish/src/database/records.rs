@@ -91,7 +91,11 @@ impl RecordChanges {
         let names = [alarm::RAISED_AT.key.name, alarm::ACKNOWLEDGED_AT.key.name, alarm::CLEARED_AT.key.name];
         for desired in changed.set.iter().filter(|it| fact.kind == Alarm::NAME && names.contains(&&*it.attribute)) {
             let time = desired.value.as_ref().and_then(time_of);
-            self.times.extend(time.map(|time| AlarmTime { name: short(&fact.device), attribute: desired.attribute.clone(), time }));
+            self.times.extend(time.map(|time| AlarmTime {
+                name: short(&fact.device),
+                attribute: desired.attribute.clone(),
+                time,
+            }));
         }
     }
 
@@ -157,7 +161,9 @@ fn row_of<'a>(twin: &'a Twin, selection: &DeviceSelection) -> Option<RecordRow<'
         // An alarm keeps these times when it is raised again.
         let times = [alarm::ACKNOWLEDGED_AT.key.name, alarm::CLEARED_AT.key.name].into_iter().filter_map(time);
         let is_cleared = text(alarm::STATUS.key.name).is_some_and(|(_, status)| status == "cleared");
-        times.filter(|(name, time)| *time >= row.begin_time && (is_cleared || *name != alarm::CLEARED_AT.key.name)).collect()
+        times
+            .filter(|(name, time)| *time >= row.begin_time && (is_cleared || *name != alarm::CLEARED_AT.key.name))
+            .collect()
     } else {
         row.device_name = referenced_device(twin, work_order::DEVICE.key.name);
         row.needs_device |= !kinds.is_empty();

@@ -101,7 +101,8 @@ impl Repair<'_> {
     /// Reads at least one device of `batch`, and further ones until `deadline`.
     pub(super) async fn run(self, batch: &SpanBatch, deadline: Instant) -> anyhow::Result<Repaired> {
         let kind = self.catalog.kinds.get(&batch.kind);
-        let is_meant = |it: &&Attribute| it.name == batch.attribute || batch.attribute == ALL_MEASURED && it.formula.is_empty();
+        let is_meant =
+            |it: &&Attribute| it.name == batch.attribute || batch.attribute == ALL_MEASURED && it.formula.is_empty();
         let attributes = Vec::from_iter(kind.iter().flat_map(|kind| kind.attributes.values()).filter(is_meant));
         let all = || Repaired { done: batch.devices.keys().copied().collect(), ..Repaired::default() };
         let Some(kind) = kind.filter(|_| !attributes.is_empty()) else { return Ok(all()) };
@@ -144,19 +145,29 @@ impl Repair<'_> {
             ..ReadHistoryRequest::default()
         };
         let histories = self.histories(batch, batch.devices.keys().copied(), &span, request);
-        let mut pass =
-            ReadingsPass { repair: self, batch, histories, deadline, extents: BTreeMap::new(), repaired: Repaired::default() };
+        let mut pass = ReadingsPass {
+            repair: self,
+            batch,
+            histories,
+            deadline,
+            extents: BTreeMap::new(),
+            repaired: Repaired::default(),
+        };
         let (mut chunk, mut has_more) = pass.read_chunk(kind).await?;
         while has_more {
-            let (next, ()) = futures::try_join!(Box::pin(pass.read_chunk(kind)), Box::pin(self.write(kind, batch, &chunk)))?;
+            let (next, ()) =
+                futures::try_join!(Box::pin(pass.read_chunk(kind)), Box::pin(self.write(kind, batch, &chunk)))?;
             (chunk, has_more) = next;
         }
         if batch.cause == SpanCause::Withdrawn {
             // An erasure also takes the intervals of use that reach beyond its span.
             for (series, extent) in &pass.extents {
                 let span = &batch.devices[&series.0].span;
-                let beyond = [extent.before.map(|before| before + TICK..span.start), extent.after.map(|after| span.end..after)];
-                chunk.deletions.extend(beyond.iter().flatten().map(|span| Deletion::new(*series, span, extent.complete_from)));
+                let beyond =
+                    [extent.before.map(|before| before + TICK..span.start), extent.after.map(|after| span.end..after)];
+                chunk
+                    .deletions
+                    .extend(beyond.iter().flatten().map(|span| Deletion::new(*series, span, extent.complete_from)));
             }
         }
         self.write(kind, batch, &chunk).await?;
@@ -210,7 +221,8 @@ impl ReadingsPass<'_> {
         }
         let extent = self.extents.entry(series).or_insert_with(|| {
             let erased = history.erased_spans.iter().filter_map(|span| Some([span.begin_time?, span.end_time?]));
-            let erased = erased.map(|span| ErasedValues::new(series.0, &self.batch.kind, None, span.map(time::from_message)));
+            let erased =
+                erased.map(|span| ErasedValues::new(series.0, &self.batch.kind, None, span.map(time::from_message)));
             chunk.erasures.extend(erased);
             let extent = SeriesExtent::new(attribute, history);
             // Results have no import by which an undo could find them.

@@ -3,12 +3,13 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 use std::pin::pin;
-use std::time::{SystemTime, UNIX_EPOCH};
+use std::time::{Duration, SystemTime, UNIX_EPOCH};
 
 use jiff::Timestamp;
 use kvarter_api::v1::{Quality, Value, value};
 use kvarter_conventions::DeviceId;
 use kvarter_conventions::time::DAY;
+use kvarter_kit::time::system_time;
 use serde::Serialize;
 use tokio_postgres::Transaction;
 use tokio_postgres::binary_copy::BinaryCopyInWriter;
@@ -21,7 +22,8 @@ pub(super) type SeriesKey = (DeviceKey, i16);
 
 type Cell<'a> = &'a (dyn ToSql + Sync);
 
-/// A row of a table with the columns `device`, `attribute` and `time`.
+/// A row of a table with the columns `device`, `attribute` and `time`. The client encodes a `SystemTime` faster than a
+/// `Timestamp`.
 pub(super) trait SeriesRow {
     /// The table `new_TABLE` has the same columns.
     const TABLE: &str;
@@ -96,14 +98,14 @@ impl ReadingRow {
             _ => None,
         };
         let text = text.map(|text| text.replace('\0', "\u{fffd}"));
-        Self { series, time: time.into(), value: value.number(), text, quality, import_id: None }
+        Self { series, time: system_time(time), value: value.number(), text, quality, import_id: None }
     }
 }
 
 impl CurrentRow {
     /// A reading at the end of an hour belongs to that hour's use.
     pub(super) fn new(reading: ReadingRow) -> Self {
-        Self { open_from: reading.time - std::time::Duration::from_micros(1), reading }
+        Self { open_from: reading.time - Duration::from_micros(1), reading }
     }
 }
 
@@ -248,7 +250,7 @@ pub(super) async fn add_partitions<'a, Row: SeriesRow + 'a>(
     let mut last = None;
     days.extend(rows.map(day_of).filter(|day| last.replace(*day) != Some(*day)));
     let times: Vec<SystemTime> =
-        days.into_iter().map(|day| UNIX_EPOCH + std::time::Duration::from_secs(day * DAY.as_secs())).collect();
+        days.into_iter().map(|day| UNIX_EPOCH + Duration::from_secs(day * DAY.as_secs())).collect();
     if !times.is_empty() {
         transaction.execute("SELECT add_partitions($1, $2)", &[&Row::TABLE, &times]).await?;
     }

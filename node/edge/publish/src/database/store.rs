@@ -36,11 +36,16 @@ pub(super) struct StoredPosition {
 
 impl DatabaseStore {
     /// Takes over from any earlier process of the publisher `name`. Fails if the database has another one's data.
-    pub(super) async fn open(target: &DatabaseTarget, name: &str, town: &str) -> anyhow::Result<(Self, StoredPosition)> {
+    pub(super) async fn open(
+        target: &DatabaseTarget,
+        name: &str,
+        town: &str,
+    ) -> anyhow::Result<(Self, StoredPosition)> {
         let mut connection = target.connect().await?;
         let transaction = connection.client.transaction().await?;
         migrate(&transaction).await?;
-        let claim = "UPDATE publisher SET generation = generation + 1, name = coalesce(name, $1), town = coalesce(town, $2)
+        let claim =
+            "UPDATE publisher SET generation = generation + 1, name = coalesce(name, $1), town = coalesce(town, $2)
             RETURNING generation, name, town, position::text";
         let row = transaction.query_one(claim, &[&name, &town]).await?;
         let (owner, its_town): (&str, &str) = (row.get("name"), row.get("town"));
