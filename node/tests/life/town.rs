@@ -129,6 +129,8 @@ impl Town {
 
     /// Replaces the cluster by a new one that starts from `backup` on empty disks.
     pub(crate) async fn restore(&mut self, backup: &TestBackup) -> anyhow::Result<()> {
+        // The record of the town has its id as its first field, as an encoded `String` has.
+        let town = prost::Message::encode_to_vec(&self.client().cluster_status().await?.town);
         self.stop().await;
         for machine in &mut self.machines {
             machine.host.disk = MemoryStorage::new();
@@ -137,10 +139,10 @@ impl Town {
             backup.stage(&machine.host.disk, machine.dir.path())?;
         }
         self.start_stopped_nodes().await?;
-        // As after `kvarter restore`, the shards compare where their moved devices are.
+        // As after `kvarter restore`, the town keeps its id, and the shards compare where their moved devices are.
         let cluster = self.first().city.cluster();
         let marks = (1..=SHARDS).map(|shard| (pending_moves(ShardId(shard)), Some(bytes::Bytes::new())));
-        cluster.put_documents(marks.collect(), None).await?;
+        cluster.put_documents(marks.chain([("town".to_owned(), Some(town.into()))]).collect(), None).await?;
         wait_until("the shards agree on moved devices", || !has_pending_moves(&cluster.meta())).await
     }
 

@@ -15,7 +15,7 @@ use crate::selection::{PublishedKind, PublishedKinds};
 /// No erasure would reach the results of a formula that is gone.
 const DELETE_FORMULAS: &str = "
     WITH gone AS (
-        DELETE FROM attribute WHERE is_computed
+        DELETE FROM attribute WHERE is_computed AND kind = ANY ($2)
             AND (kind, name) NOT IN (SELECT kind, name FROM jsonb_populate_recordset(NULL::attribute, $1::text::jsonb))
         RETURNING kind, number),
     results AS (SELECT key, number FROM gone JOIN device USING (kind)),
@@ -90,7 +90,7 @@ impl StoredCatalog {
         if rows == self.stored {
             return Ok(false);
         }
-        transaction.execute(DELETE_FORMULAS, &[&rows]).await?;
+        transaction.execute(DELETE_FORMULAS, &[&rows, &Vec::from_iter(self.kinds.keys())]).await?;
         let added = transaction.query(STORE, &[&rows]).await?;
         let loads = Vec::from_iter(added.iter().map(|row| KindSpan::whole_past(row.get("kind"), row.get("name"))));
         pending::add_for_kinds(transaction, &loads).await?;
@@ -113,7 +113,7 @@ fn rows_of(kind: &Arc<PublishedKind>) -> impl Iterator<Item = AttributeRow<'_>> 
         unit: Some(unit_symbol(&attribute.unit)).filter(|symbol| !symbol.is_empty() && !attribute.time),
         summary: &attribute.summary,
         description: Some(attribute.description.as_str()).filter(|text| !text.is_empty()),
-        is_property: attribute.property && !attribute.about_people,
+        is_property: attribute.property,
         is_computed: !attribute.formula.is_empty(),
         about_people: attribute.about_people,
         is_published: true,

@@ -18,8 +18,6 @@ use crate::twins::SelectedTwins;
 /// The pause after a census is at least this long, and at least so many times as long as its work took.
 const PAUSE_MIN: Duration = Duration::from_mins(1);
 const PAUSE_FACTOR: u32 = 20;
-/// The most unlisted devices that are looked up at once.
-const LOOKUP_DEVICES: usize = 5_000;
 
 pub(super) struct Census {
     twins: SelectedTwins,
@@ -54,10 +52,8 @@ impl Census {
         }
         let stored = writer.transaction.query("SELECT key FROM device WHERE leave_time IS NULL", &[]).await?;
         let unlisted = Vec::from_iter(stored.iter().map(|row| row.get("key")).filter(|key| !self.listed.contains(key)));
-        for keys in unlisted.chunks(LOOKUP_DEVICES) {
-            // A list misses the devices that are registered or moved meanwhile.
-            writer.leave(&writer.renew(client, keys.iter().copied().collect()).await?).await?;
-        }
+        // A list misses the devices that are registered or moved meanwhile.
+        writer.leave(&writer.renew(client, &unlisted).await?).await?;
         let pause = PAUSE_MIN.max((self.work_time + began.elapsed()) * PAUSE_FACTOR);
         *self = Self { is_needed: false, due: Instant::now() + pause, ..Self::new(writer.selection, writer.catalog) };
         Ok(true)

@@ -15,7 +15,9 @@ use super::erasure::{self, ErasedValues};
 use super::pending::{self, PendingSpan, SpanCause};
 use super::rows::{self, CurrentRow, DeviceKey, ReadingRow, SeriesKey, device_key, quality_name};
 use crate::history::hull;
+use crate::missed::LOOKBACK;
 use crate::revision::TICK;
+use crate::source::CLOCK_MARGIN;
 
 /// An older reading is taken from history, which names its import. Only then could an undo find it after its expiry.
 const DIRECT_AGE_MAX: SignedDuration = SignedDuration::from_hours(24);
@@ -53,6 +55,11 @@ impl FeedChanges {
             }
             Some(fact::Fact::DeviceRegistered(_) | fact::Fact::DeviceRetired(_)) if is_published => {
                 self.outdated.insert(device);
+                // It may have been outside of the selection too briefly for a census to notice.
+                if fact.entered {
+                    let span = time_of(fact) - LOOKBACK..time_of(fact) + CLOCK_MARGIN;
+                    self.spans.extend(PendingSpan::of_all(device, &catalog.kinds[&fact.kind], &span, SpanCause::Added));
+                }
             }
             Some(fact::Fact::DesiredChanged(changed)) if is_published => {
                 let names = changed.set.iter().chain(&changed.ended).map(|it| &it.attribute).chain(&changed.clear);

@@ -79,6 +79,11 @@ impl DatabaseTarget {
         // If the connection fails, so does the next statement.
         task.spawn(async move { drop(connection.await) });
         timeout(CONNECT_TIMEOUT, client.batch_execute(SETTINGS)).await??;
+        let encoding: String = client.query_one("SHOW server_encoding", &[]).await?.get(0);
+        ensure!(
+            encoding == "UTF8",
+            "{self} has the encoding {encoding}, which lacks some characters: create it with UTF8"
+        );
         Ok(DatabaseConnection { client, _task: task })
     }
 }

@@ -15,6 +15,7 @@ use xxhash_rust::xxh3::xxh3_64;
 use super::catalog::StoredCatalog;
 use super::pending::{self, ALL_TIME, PendingSpan, SpanCause};
 use super::rows::{self, CurrentRow, DeviceKey, ReadingRow, device_id, device_key, json, quality_name};
+use crate::device_histories::NAMES_MAX;
 use crate::selection::{DeviceSelection, PublishedKind};
 
 /// Returns the devices whose history the database lacks. A list of retired devices has no places and few properties.
@@ -85,13 +86,13 @@ impl DeviceWriter<'_> {
     /// Stores those of `twins` that are selected, and returns their keys. It has the history of new ones loaded.
     ///
     /// Without `with_values`, only new devices get their current values, since the feed brings those of the others.
-    pub(super) async fn store(self, twins: &[Twin], with_values: bool) -> anyhow::Result<Vec<DeviceKey>> {
+    pub(super) async fn store(self, twins: &[Twin], with_values: bool) -> anyhow::Result<BTreeSet<DeviceKey>> {
         let kind_of = |twin: &Twin| self.catalog.kinds.get(&twin.device.as_ref()?.kind);
         let selected = twins.iter().filter(|twin| self.selection.covers(twin));
         let selected: BTreeMap<_, _> =
             selected.filter_map(|twin| Some((device_key(&twin.device_id)?, (twin, kind_of(twin)?)))).collect();
         if selected.is_empty() {
-            return Ok(Vec::new());
+            return Ok(BTreeSet::new());
         }
         let devices = Vec::from_iter(selected.iter().filter_map(|(key, (twin, kind))| row_of(*key, twin, kind)));
         let new = self.transaction.query(STORE, &[&json(&devices)]).await?;
@@ -127,16 +128,17 @@ impl DeviceWriter<'_> {
     }
 
     /// Reads the twins of `keys`, and stores them. Returns the keys for which the cluster shows no twin.
-    pub(super) async fn renew(self, client: &Client, mut keys: BTreeSet<DeviceKey>) -> anyhow::Result<Vec<DeviceKey>> {
-        let ids = Vec::from_iter(keys.iter().copied().map(device_id));
-        let twins = Box::pin(through_outages(|| client.twins_with_ids(&ids))).await?;
-        let mut unselected: BTreeSet<_> = twins.iter().filter_map(|twin| device_key(&twin.device_id)).collect();
-        keys.retain(|key| !unselected.contains(key));
-        for key in self.store(&twins, true).await? {
-            unselected.remove(&key);
+    pub(super) async fn renew(self, client: &Client, keys: &[DeviceKey]) -> anyhow::Result<Vec<DeviceKey>> {
+        let mut missing = Vec::new();
+        for keys in keys.chunks(NAMES_MAX) {
+            let ids = Vec::from_iter(keys.iter().copied().map(device_id));
+            let twins = Box::pin(through_outages(|| client.twins_with_ids(&ids))).await?;
+            let found: BTreeSet<_> = twins.iter().filter_map(|twin| device_key(&twin.device_id)).collect();
+            missing.extend(keys.iter().filter(|key| !found.contains(key)));
+            let selected = self.store(&twins, true).await?;
+            self.leave(&Vec::from_iter(found.difference(&selected).copied())).await?;
         }
-        self.leave(&Vec::from_iter(unselected)).await?;
-        Ok(Vec::from_iter(keys))
+        Ok(missing)
     }
 
     /// Notes that the devices with these `keys` are no longer selected. Their history stays.

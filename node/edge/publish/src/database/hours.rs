@@ -157,8 +157,7 @@ pub(super) async fn copy(
     } else {
         for (series, extent) in extents.iter().filter(|(_, it)| kind.summary(&it.attribute) != Summary::State) {
             let span = &batch.devices[&series.0].span;
-            deletions
-                .extend(withdrawn(extent, span, batch.cause).into_iter().map(|span| SeriesSpan::new(*series, &span)));
+            deletions.extend(withdrawn(extent, span, batch.cause).map(|span| SeriesSpan::new(*series, &span)));
             let changed = changed(extent, span, kind.is_counter(&extent.attribute));
             wanted.extend(changed.map(|changed| (*series, (&extent.attribute, changed))));
         }
@@ -195,18 +194,16 @@ pub(super) async fn copy(
 }
 
 /// The times whose hours may have lost all their values through a change of `span`.
-fn withdrawn(extent: &SeriesExtent, span: &Range<Timestamp>, cause: SpanCause) -> Vec<Range<Timestamp>> {
-    let complete_from = extent.complete_from + SignedDuration::from_hours(1);
-    let mut spans = match cause {
-        SpanCause::Added | SpanCause::HoursDue => Vec::new(),
-        SpanCause::Replaced => Vec::from([span.start.max(complete_from)..span.end]),
+fn withdrawn(extent: &SeriesExtent, span: &Range<Timestamp>, cause: SpanCause) -> Option<Range<Timestamp>> {
+    let Range { start, end } = match cause {
+        SpanCause::Added | SpanCause::HoursDue => return None,
+        SpanCause::Replaced => span.clone(),
         SpanCause::Withdrawn => {
-            let around = extent.before.unwrap_or(span.start)..extent.after.unwrap_or(span.end + extent.stale_after);
-            vec![span.clone(), around.start.max(complete_from)..around.end]
+            extent.before.unwrap_or(span.start)..extent.after.unwrap_or(span.end + extent.stale_after)
         }
     };
-    spans.retain(|span| !span.is_empty());
-    spans
+    // History may have only a part of the hour in which it becomes complete.
+    Some(start.max(extent.complete_from + SignedDuration::from_hours(1))..end).filter(|span| !span.is_empty())
 }
 
 /// The times whose hours a change of `span` may have altered. `None` if history has nothing near it.

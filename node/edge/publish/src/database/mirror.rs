@@ -36,6 +36,8 @@ const TURN_FACTS_MAX: usize = 100_000;
 /// A turn that takes this long has met a database that hangs.
 const TURN_TIME_MAX: Duration = Duration::from_mins(30);
 const WAITING_MESSAGES_MAX: usize = 64;
+/// An answer with a warning is read again so often, in about three minutes. The warning may be one that lasts.
+const DOUBTED_ATTEMPTS_MAX: i32 = 4;
 const PROGRESS_INTERVAL: Duration = Duration::from_secs(10);
 
 type Messages = mpsc::Receiver<FeedMessage>;
@@ -52,6 +54,8 @@ pub(super) struct Mirror<'a> {
     census: Census,
     sweep: Sweep,
     kept_from: Timestamp,
+    /// Whether the database may have rows that are due to be deleted.
+    is_expiring: bool,
     /// How many pending spans a turn has lately managed, doubled.
     spans_max: usize,
     /// Whether the last turn has left pending spans that are due.
@@ -77,17 +81,18 @@ impl Mirror<'_> {
             census: Census::new(&selection, &StoredCatalog::default()),
             sweep: Sweep::new(Instant::now()),
             kept_from: ALL_TIME.start,
+            is_expiring: true,
             spans_max: NAMES_MAX / 10,
             has_pending: true,
             progress: Some((0, Instant::now())),
         };
         let transaction = store.begin().await?;
         Box::pin(mirror.update_kinds(&transaction)).await?;
-        mirror.expire(&transaction).await?;
         if is_restored {
             Box::pin(mirror.repair_gap(&transaction, true)).await?;
         }
         mirror.commit(transaction).await?;
+        mirror.expire(&mut store).await?;
         log(format_args!("is connected to {target}"));
 
         let record_filter = records::filter();
@@ -120,6 +125,9 @@ impl Mirror<'_> {
         }
         if self.census.due <= Instant::now() {
             Box::pin(self.advance_census(store)).await?;
+        }
+        if self.is_expiring {
+            self.expire(store).await?;
         }
         Box::pin(self.repair_pending(store)).await?;
         if self.sweep.due <= Instant::now() {
@@ -156,7 +164,7 @@ impl Mirror<'_> {
             self.position.bookmark.open_gap(now().as_second());
             Box::pin(self.repair_gap(&transaction, false)).await?;
         }
-        let outdated = std::mem::take(&mut changes.outdated);
+        let outdated = Vec::from_iter(std::mem::take(&mut changes.outdated));
         let bookmark = &mut self.position.bookmark;
         if changes.reading_count() > 0 {
             bookmark.readings += i64::try_from(changes.reading_count())?;
@@ -170,7 +178,7 @@ impl Mirror<'_> {
         }
         Box::pin(changes.write(&transaction, self.kept_from)).await?;
         if !outdated.is_empty() {
-            Box::pin(writer(&transaction, self.selection, &self.catalog, now()).renew(client, outdated)).await?;
+            Box::pin(writer(&transaction, self.selection, &self.catalog, now()).renew(client, &outdated)).await?;
             transaction.batch_execute("SELECT update_kind_views()").await?;
         }
         Box::pin(of_records.write(&transaction, client, self.selection)).await?;
@@ -219,13 +227,16 @@ impl Mirror<'_> {
         Ok(())
     }
 
-    async fn expire(&mut self, transaction: &Transaction<'_>) -> anyhow::Result<()> {
-        if let Some(days) = self.context.target.keep_days {
-            let row =
-                transaction.query_one("SELECT expire($1, $2)", &[&(self.context.now)(), &i32::from(days)]).await?;
-            self.kept_from = row.get(0);
-        }
-        Ok(())
+    /// It has a transaction of its own, since dropping a partition holds up all readers until the commit.
+    async fn expire(&mut self, store: &mut DatabaseStore) -> anyhow::Result<()> {
+        self.is_expiring = false;
+        let Some(days) = self.context.target.keep_days else { return Ok(()) };
+        let transaction = store.begin().await?;
+        let row =
+            transaction.query_one("SELECT * FROM expire($1, $2)", &[&(self.context.now)(), &i32::from(days)]).await?;
+        self.kept_from = row.get("cutoff");
+        self.is_expiring = row.get("has_more");
+        self.commit(transaction).await
     }
 
     /// Has all read again that may have changed since the feed was last complete.
@@ -246,7 +257,7 @@ impl Mirror<'_> {
         let writer = writer(&transaction, self.selection, &self.catalog, now());
         if Box::pin(self.census.advance(client, writer, Instant::now() + SHARE)).await? {
             Box::pin(records::store_all(&transaction, client, self.selection)).await?;
-            self.expire(&transaction).await?;
+            self.is_expiring = true;
         }
         transaction.batch_execute("SELECT update_kind_views()").await?;
         self.commit(transaction).await
@@ -271,8 +282,7 @@ impl Mirror<'_> {
             let repaired = Box::pin(self.repair(&mut transaction, batch, &undone, deadline)).await?;
             for (key, device) in &batch.devices {
                 match &repaired {
-                    // A node may still be reading its log. A warning that lasts would never end.
-                    Some(repaired) if repaired.doubted.contains(key) && device.attempts == 0 => {
+                    Some(repaired) if repaired.doubted.contains(key) && device.attempts < DOUBTED_ATTEMPTS_MAX => {
                         postponed.extend(&device.ids)
                     }
                     Some(repaired) if repaired.done.contains(key) => finished.extend(&device.ids),
@@ -373,6 +383,7 @@ async fn resume(
     context: MirrorContext<'_>,
 ) -> anyhow::Result<DeviceSelection> {
     let MirrorContext { client, status, digest, now, .. } = context;
+    position.selected = position.selected.replaced_by(context.selection)?;
     let bookmark = &mut position.bookmark;
     if is_restored {
         // A backup knows nothing of the restores after it, so their number may not have risen.

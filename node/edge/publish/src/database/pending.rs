@@ -29,7 +29,7 @@ pub(super) enum SpanCause {
     Added,
     /// Values were replaced. Rows that history lacks are deleted, for the times at which it is complete.
     Replaced,
-    /// Values were undone or erased. Also their hours and the rows of undone imports are deleted, at any time.
+    /// Values were undone or erased. The rows of undone imports and the results of formulas are deleted at any time.
     Withdrawn,
     /// New readings have arrived, or an hour has ended. Such a span is never in the queue.
     HoursDue,

@@ -9,7 +9,7 @@ use std::ops::Range;
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{Attribute, HistoryPoint, ReadHistoryRequest, TwinHistory};
 use kvarter_api::{Client, DeviceName};
-use kvarter_kit::{quality, time};
+use kvarter_kit::{log, quality, time};
 use serde::Serialize;
 use tokio::time::Instant;
 use tokio_postgres::Transaction;
@@ -28,9 +28,19 @@ use crate::source::CLOCK_MARGIN;
 /// So many rows are written while the next ones are read.
 pub(super) const CHUNK_ROWS: usize = 50_000;
 
+/// Where history is not complete, only the rows of the undone imports in `$2` go, with the hours next to them.
 const DELETE: &str = "
-    DELETE FROM reading USING jsonb_to_recordset($1::text::jsonb)
-        AS span (key bigint, number smallint, begin_time timestamptz, end_time timestamptz, complete_from timestamptz)
+    WITH span AS (
+        SELECT * FROM jsonb_to_recordset($1::text::jsonb)
+            AS span (key bigint, number smallint, begin_time timestamptz, end_time timestamptz, complete_from timestamptz)),
+    older AS (
+        SELECT key, number, import_id, lag(time, 1, begin_time) OVER series AS first, lead(time, 1, end_time) OVER series AS after
+        FROM span JOIN reading ON device = key AND attribute = number AND time >= begin_time AND time < least(end_time, complete_from)
+        WHERE cardinality($2::text[]) > 0 WINDOW series AS (PARTITION BY key, number ORDER BY time)),
+    hours AS (
+        DELETE FROM period USING older WHERE import_id = ANY ($2)
+            AND device = key AND attribute = number AND time > first - interval '25 hours' AND time < after AND end_time > first)
+    DELETE FROM reading USING span
     WHERE device = key AND attribute = number AND time >= begin_time AND time < end_time
         AND (time >= complete_from OR import_id = ANY ($2))";
 
@@ -63,7 +73,7 @@ pub(super) struct SeriesExtent {
     /// The nearest readings before and after the span.
     pub(super) before: Option<Timestamp>,
     pub(super) after: Option<Timestamp>,
-    /// From this time on, history has all readings.
+    /// From this time on, a row that history lacks no longer counts.
     pub(super) complete_from: Timestamp,
     /// How long a value holds.
     pub(super) stale_after: SignedDuration,
@@ -141,7 +151,7 @@ impl Repair<'_> {
         let span = span.start..span.end.min(self.now + CLOCK_MARGIN).max(span.start + TICK);
         let request = ReadHistoryRequest {
             attributes: attributes.iter().map(|attribute| attribute.name.clone()).collect(),
-            with_neighbours: span.start > ALL_TIME.start && batch.cause != SpanCause::HoursDue,
+            with_neighbours: batch.cause != SpanCause::HoursDue,
             ..ReadHistoryRequest::default()
         };
         let histories = self.histories(batch, batch.devices.keys().copied(), &span, request);
@@ -216,7 +226,10 @@ impl ReadingsPass<'_> {
 
     fn add(&mut self, chunk: &mut Chunk, series: SeriesKey, attribute: &Attribute, history: &TwinHistory) {
         let DeviceSpan { span, leave_time, .. } = &self.batch.devices[&series.0];
-        if !history.warnings.is_empty() {
+        if let Some(warning) = history.warnings.first() {
+            if self.repaired.doubted.is_empty() {
+                log(format_args!("warning: the history of a {} may be incomplete: {warning}", self.batch.kind));
+            }
             self.repaired.doubted.insert(series.0);
         }
         let extent = self.extents.entry(series).or_insert_with(|| {
@@ -224,14 +237,14 @@ impl ReadingsPass<'_> {
             let erased =
                 erased.map(|span| ErasedValues::new(series.0, &self.batch.kind, None, span.map(time::from_message)));
             chunk.erasures.extend(erased);
-            let extent = SeriesExtent::new(attribute, history);
+            let mut extent = SeriesExtent::new(attribute, history);
             // Results have no import by which an undo could find them.
-            let complete_from = match self.batch.cause {
-                SpanCause::Withdrawn if !attribute.formula.is_empty() => Some(ALL_TIME.start),
-                SpanCause::Withdrawn | SpanCause::Replaced => Some(extent.complete_from),
-                SpanCause::Added | SpanCause::HoursDue => None,
-            };
-            chunk.deletions.extend(complete_from.map(|complete_from| Deletion::new(series, span, complete_from)));
+            if self.batch.cause == SpanCause::Withdrawn && !attribute.formula.is_empty() {
+                extent.complete_from = ALL_TIME.start;
+            }
+            if matches!(self.batch.cause, SpanCause::Withdrawn | SpanCause::Replaced) {
+                chunk.deletions.push(Deletion::new(series, span, extent.complete_from));
+            }
             extent
         });
         extent.add(history, span);

@@ -21,7 +21,9 @@ CREATE TABLE publisher (
     write_time timestamptz,
     readings_until timestamptz,
     complete_until timestamptz,
-    kept_from timestamptz NOT NULL DEFAULT '-infinity'
+    kept_from timestamptz NOT NULL DEFAULT '-infinity',
+    -- The devices from this key on may still have hours about people from before `kept_from`.
+    expiring_key bigint
 );
 INSERT INTO publisher (schema_version) VALUES (0);
 
@@ -181,34 +183,36 @@ BEGIN
     END LOOP;
 END $$;
 
--- Deletes the months that are older than `days` by the clocks of both the cluster and the database. Returns the time from
--- which readings are kept.
-CREATE FUNCTION expire(cluster_time timestamptz, days integer) RETURNS timestamptz
+-- Deletes some of what is older than the month `days` ago, by the clocks of both the cluster and the database. Returns the
+-- begin of that month, and whether more remains to be deleted.
+CREATE FUNCTION expire(cluster_time timestamptz, days integer, OUT cutoff timestamptz, OUT has_more boolean)
 LANGUAGE plpgsql SET search_path FROM CURRENT SET timezone = 'UTC' SET lock_timeout = '1s' AS $$
 DECLARE
-    cutoff timestamptz := date_trunc('month', least(cluster_time, now()) - make_interval(days => days));
     part regclass;
+    keys bigint[];
 BEGIN
-    IF cutoff = (SELECT kept_from FROM publisher) THEN
-        RETURN cutoff;
-    END IF;
-    BEGIN
+    cutoff := date_trunc('month', least(cluster_time, now()) - make_interval(days => days));
+    IF cutoff <> (SELECT kept_from FROM publisher) THEN
         FOR part IN
             SELECT oid FROM pg_class JOIN pg_inherits ON inhrelid = oid
             WHERE inhparent = 'reading'::regclass AND relname < 'reading' || to_char(cutoff, '_YYYY_MM')
         LOOP
             EXECUTE format('DROP TABLE %s', part);
         END LOOP;
-        DELETE FROM period USING device, attribute
-        WHERE device.key = period.device AND attribute.number = period.attribute AND attribute.kind = device.kind
-            AND (device.about_people OR attribute.about_people) AND period.time < cutoff;
+        UPDATE publisher SET kept_from = cutoff, expiring_key = (SELECT min(key) FROM device);
+    ELSE
+        keys := ARRAY(SELECT key FROM device WHERE key >= (SELECT expiring_key FROM publisher) ORDER BY key LIMIT 200);
+        DELETE FROM period USING device JOIN attribute USING (kind)
+        WHERE key = ANY (keys) AND (device.about_people OR attribute.about_people)
+            AND period.device = key AND period.attribute = number AND period.time < cutoff;
         DELETE FROM series USING device
-        WHERE device.key = series.device AND coalesce(retire_time, leave_time) IS NOT NULL AND series.time < cutoff;
-        UPDATE publisher SET kept_from = cutoff;
-    EXCEPTION WHEN lock_not_available THEN
-        -- A reader's query is running. The next call tries again.
-    END;
-    RETURN cutoff;
+        WHERE key = ANY (keys) AND coalesce(retire_time, leave_time) IS NOT NULL AND series.device = key AND series.time < cutoff;
+        UPDATE publisher SET expiring_key = (SELECT min(key) FROM device WHERE key > keys[cardinality(keys)]);
+    END IF;
+    has_more := (SELECT expiring_key IS NOT NULL FROM publisher);
+EXCEPTION WHEN lock_not_available THEN
+    -- A reader's query is running. A later call tries again.
+    has_more := false;
 END $$;
 
 -- No erasure reaches the free texts of a device that is retired or has left the selection.
@@ -281,19 +285,21 @@ BEGIN
             BEGIN
                 EXECUTE definition;
             EXCEPTION WHEN invalid_table_definition THEN
-                -- A property has got another type.
+                -- A property has got another type, or is none any more.
                 EXECUTE format('DROP VIEW %s', view);
                 EXECUTE definition;
             END;
             PERFORM publish_view(view::regclass, format('The devices of the kind %s, with their properties.', outdated), comments);
             DELETE FROM outdated_view WHERE kind = outdated;
-        EXCEPTION WHEN lock_not_available THEN
-            -- A reader's query is running. The next call tries again.
+        EXCEPTION WHEN lock_not_available OR dependent_objects_still_exist THEN
+            -- A reader's query or view is in the way. The next call tries again.
         END;
     END LOOP;
 END $$;
 
 -- Views
+--
+-- Each view first asks whether the reader has any grant. Without one, no table is scanned.
 
 CREATE VIEW own_grants WITH (security_barrier) AS
 SELECT district, about_people FROM kvarter.grants WHERE pg_has_role(reader, 'USAGE')
@@ -304,7 +310,7 @@ CREATE VIEW kvarter.devices WITH (security_barrier) AS
 SELECT device_id, name AS device, district, kind, title, latitude, longitude, labels, properties, about_people,
     register_time, retire_time, leave_time
 FROM device
-WHERE EXISTS (
+WHERE EXISTS (TABLE own_grants) AND EXISTS (
     SELECT FROM own_grants own WHERE own.district IN ('*', device.district) AND (own.about_people OR NOT device.about_people)
 );
 SELECT publish_view('kvarter.devices', 'All devices, also the retired ones.', jsonb_build_object(
@@ -340,12 +346,13 @@ SELECT publish_view('kvarter.attributes', 'What the devices of each kind measure
     'description', 'What it means, or its formula.'
 ));
 
--- A barrier lets only simple conditions through, so each view of history has the names by which readers select.
-CREATE VIEW visible_series AS
+-- A barrier lets only simple conditions through, so each view of history has the names by which readers select. This one
+-- also keeps hidden devices from being joined with their readings, whose number EXPLAIN ANALYZE would show.
+CREATE VIEW visible_series WITH (security_barrier) AS
 SELECT key, number, device_id, device.name AS device, district, kind, attribute.name AS attribute, unit, is_computed,
     coalesce(retire_time, leave_time) IS NULL AS is_current
 FROM device JOIN attribute USING (kind)
-WHERE EXISTS (
+WHERE EXISTS (TABLE own_grants) AND EXISTS (
     SELECT FROM own_grants own
     WHERE own.district IN ('*', device.district) AND (own.about_people OR NOT (device.about_people OR attribute.about_people))
 );
@@ -353,19 +360,20 @@ WHERE EXISTS (
 CREATE VIEW kvarter.current_values WITH (security_barrier) AS
 SELECT device_id, visible.device, district, kind, visible.attribute, time, value, text, unit, quality::text, is_computed
 FROM series JOIN visible_series visible ON key = series.device AND number = series.attribute
-WHERE is_current AND time IS NOT NULL;
+WHERE EXISTS (TABLE own_grants) AND is_current AND time IS NOT NULL;
 SELECT publish_view('kvarter.current_values', 'The newest value of each attribute of each registered device, however old it is.');
 
 CREATE VIEW kvarter.readings WITH (security_barrier) AS
 SELECT device_id, visible.device, district, kind, visible.attribute, time, value, text, unit, quality::text, is_computed
-FROM reading JOIN visible_series visible ON key = reading.device AND number = reading.attribute;
+FROM reading JOIN visible_series visible ON key = reading.device AND number = reading.attribute
+WHERE EXISTS (TABLE own_grants);
 SELECT publish_view('kvarter.readings',
     'All readings and results of formulas, after corrections. For a meter, sum the view use instead of subtracting counts.');
 
 CREATE VIEW kvarter.use WITH (security_barrier) AS
 SELECT device_id, visible.device, district, kind, visible.attribute, time AS begin_time, end_time, amount, unit, marks, is_computed
 FROM period JOIN visible_series visible ON key = period.device AND number = period.attribute
-WHERE mean IS NULL;
+WHERE EXISTS (TABLE own_grants) AND mean IS NULL;
 SELECT publish_view('kvarter.use',
     'What each counter has counted in each hour, or in each day for very old times. The intervals never overlap.', jsonb_build_object(
     'amount', 'The use in the interval, without resets and false readings. NULL if it is unknown.',
@@ -376,7 +384,7 @@ CREATE VIEW kvarter.hourly_means WITH (security_barrier) AS
 SELECT device_id, visible.device, district, kind, visible.attribute, time AS begin_time, end_time, mean, minimum, maximum, unit,
     reading_count, is_computed
 FROM period JOIN visible_series visible ON key = period.device AND number = period.attribute
-WHERE mean IS NOT NULL;
+WHERE EXISTS (TABLE own_grants) AND mean IS NOT NULL;
 SELECT publish_view('kvarter.hourly_means', 'The mean of each measured or computed number in each hour.', jsonb_build_object(
     'mean', 'The mean, weighted by the time for which each value held.',
     'minimum', 'The lowest value that held in the hour.',
@@ -388,7 +396,7 @@ CREATE VIEW visible_records WITH (security_barrier) AS
 SELECT record.*, device_id, device.name AS device_name, place.district
 FROM record LEFT JOIN device ON key = record.device,
     LATERAL (SELECT coalesce(device.district, split_part(record.name, '/', 1)) AS district) AS place
-WHERE EXISTS (
+WHERE EXISTS (TABLE own_grants) AND EXISTS (
     SELECT FROM own_grants own
     WHERE own.district IN ('*', place.district) AND (own.about_people OR NOT coalesce(device.about_people, record.about_people))
 );

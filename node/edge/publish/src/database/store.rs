@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 
 use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
-use kvarter_api::v1::Position;
+use kvarter_api::v1::{FeedFilter, Position};
 use serde::{Deserialize, Serialize};
 use tokio_postgres::Transaction;
 
 use super::connection::{DatabaseConnection, DatabaseTarget};
 use super::rows::json;
 use crate::bookmark::{Bookmark, positions_as_text};
+use crate::selection::DeviceSelection;
 
 /// The statements that lead to each version of the schema.
 const MIGRATIONS: [&str; 1] = [include_str!("schema_1.sql")];
@@ -32,6 +33,35 @@ pub(super) struct StoredPosition {
     /// The positions in the feed of alarms and work orders.
     #[serde(with = "positions_as_text")]
     pub(super) of_records: BTreeMap<u32, Position>,
+    pub(super) selected: StoredSelection,
+}
+
+/// The options with which the publisher last ran. Its fields are stored.
+#[derive(Default, Deserialize, Serialize)]
+pub(super) struct StoredSelection {
+    districts: Vec<String>,
+    kinds: Vec<String>,
+    labels: BTreeMap<String, String>,
+    about_people: bool,
+}
+
+impl StoredSelection {
+    /// Fails if `selection` would leave data about people behind, since their erasure would no longer arrive.
+    pub(super) fn replaced_by(&self, selection: &DeviceSelection) -> anyhow::Result<Self> {
+        let FeedFilter { districts, kinds, labels, .. } = selection.filter.clone();
+        let includes =
+            |new: &[String], old: &[String]| new.is_empty() || !old.is_empty() && old.iter().all(|it| new.contains(it));
+        let is_wider = selection.about_people
+            && includes(&districts, &self.districts)
+            && includes(&kinds, &self.kinds)
+            && labels.iter().all(|(name, value)| self.labels.get(name) == Some(value));
+        ensure!(
+            is_wider || !self.about_people,
+            "the database has data about people, and no erasure would reach those that are no longer selected: select \
+             them again, or name an empty database"
+        );
+        Ok(Self { districts, kinds, labels, about_people: selection.about_people })
+    }
 }
 
 impl DatabaseStore {
@@ -89,4 +119,19 @@ async fn migrate(transaction: &Transaction<'_>) -> anyhow::Result<()> {
         transaction.batch_execute("UPDATE publisher SET schema_version = schema_version + 1").await?;
     }
     Ok(())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::test_harness::{BIN, METER, selection};
+
+    #[test]
+    fn a_selection_about_people_may_only_grow() {
+        let of_things = StoredSelection::default().replaced_by(&selection(&[], false)).unwrap();
+        let of_meters = of_things.replaced_by(&selection(&[METER], true)).unwrap();
+        let is_allowed = |kinds, about_people| of_meters.replaced_by(&selection(kinds, about_people)).is_ok();
+        assert!(is_allowed(&[BIN, METER], true));
+        assert!(!is_allowed(&[BIN], true) && !is_allowed(&[METER], false));
+    }
 }
