@@ -1,6 +1,6 @@
 //! Publishers to a real PostgreSQL server, with the roles that an enrolment gives them.
 
-use std::collections::BTreeMap;
+use std::collections::BTreeSet;
 use std::fmt::Write as _;
 
 use jiff::{SignedDuration, Timestamp};
@@ -79,13 +79,19 @@ impl Pair<'_> {
         let figures = |rows: &str, separator| {
             let figure = |row: &str| {
                 let cells = Vec::from_iter(row.split(separator));
-                Some((cells[..2].join(" "), format!("{:.5}", cells[2].parse::<f64>().ok()?)))
+                Some(format!("{} {:.5}", cells[..2].join(" "), cells[2].parse::<f64>().ok()?))
             };
-            BTreeMap::from_iter(rows.lines().filter_map(figure))
+            BTreeSet::from_iter(rows.lines().filter_map(figure))
         };
         let exported = figures(&self.run(&export).await, ',');
         assert!(!exported.is_empty());
-        assert_eq!(figures(&self.query(&query), '|'), exported, "{attribute}");
+        let stored = figures(&self.query(&query), '|');
+        assert!(
+            stored == exported,
+            "{attribute}: it has {:?} instead of {:?}",
+            &stored - &exported,
+            &exported - &stored
+        );
     }
 
     async fn expect_heat(&self) {

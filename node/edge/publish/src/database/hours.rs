@@ -22,6 +22,7 @@ use crate::device_histories::DeviceHistories;
 use crate::history::hull;
 use crate::revision::TICK;
 use crate::selection::PublishedKind;
+use crate::source::CLOCK_MARGIN;
 
 /// History looks this far for the reading before and after an hour.
 const NEIGHBOUR_MAX: SignedDuration = SignedDuration::from_hours(35 * 24);
@@ -157,8 +158,14 @@ pub(super) async fn copy(
     } else {
         for (series, extent) in extents.iter().filter(|(_, it)| kind.summary(&it.attribute) != Summary::State) {
             let span = &batch.devices[&series.0].span;
-            deletions.extend(withdrawn(extent, span, batch.cause).map(|span| SeriesSpan::new(*series, &span)));
-            let changed = changed(extent, span, kind.is_counter(&extent.attribute));
+            let withdrawn = withdrawn(extent, span, batch.cause);
+            deletions.extend(withdrawn.iter().map(|span| SeriesSpan::new(*series, span)));
+            // A deleted hour at a border may have other values, which the answer for a formula does not have.
+            let borders = withdrawn.into_iter().flat_map(|span| [span.start, span.end]);
+            let borders = borders.filter(|time| (repair.now - AGE_MAX..repair.now + CLOCK_MARGIN).contains(time));
+            let times =
+                borders.map(|time| time..time).chain(extent.times.clone()).reduce(|one, other| hull(&one, &other));
+            let changed = times.map(|times| changed(&times, extent, span, kind.is_counter(&extent.attribute)));
             wanted.extend(changed.map(|changed| (*series, (&extent.attribute, changed))));
         }
     }
@@ -206,15 +213,19 @@ fn withdrawn(extent: &SeriesExtent, span: &Range<Timestamp>, cause: SpanCause) -
     Some(start.max(extent.complete_from + SignedDuration::from_hours(1))..end).filter(|span| !span.is_empty())
 }
 
-/// The times whose hours a change of `span` may have altered. `None` if history has nothing near it.
-fn changed(extent: &SeriesExtent, span: &Range<Timestamp>, is_counter: bool) -> Option<Range<Timestamp>> {
-    let times = extent.times.as_ref()?;
+/// The times whose hours a change of `span` may have altered, if it has concerned the values at `times`.
+fn changed(
+    times: &Range<Timestamp>,
+    extent: &SeriesExtent,
+    span: &Range<Timestamp>,
+    is_counter: bool,
+) -> Range<Timestamp> {
     let (before, after) = match extent.after {
         _ if is_counter => (COUNTER_BEFORE, COUNTER_AFTER),
         Some(_) => (TICK, TICK),
         None => (TICK, NEIGHBOUR_MAX),
     };
-    Some(times.start - before..times.end.max(span.end) + after)
+    times.start - before..times.end.max(span.end) + after
 }
 
 impl SeriesSpan {
