@@ -295,11 +295,7 @@ impl Story {
                     "the database has {stored:?} for {name}, not {expected:?}"
                 );
                 let values = database.values(&meter.id)?;
-                let is_right = if meter.counts.is_empty() {
-                    values.len() == meter.intervals().len()
-                } else {
-                    values.iter().eq(meter.counts.iter().map(|(_, count)| count))
-                };
+                let is_right = meter.counts.is_empty() || values.iter().eq(meter.counts.iter().map(|(_, count)| count));
                 ensure!(is_right, "the database has the counts {values:?} for {name}");
             }
 

@@ -158,7 +158,10 @@ impl Follower {
         let (mut before_us, mut after_us) = (0, 0);
         self.evaluation.formula().program.visit(&mut |term| match term {
             Term::Use(input) if input.kind == device.life.kind => {
-                before_us = (device.awaited_for_us - device.delay_us).clamp(DAY_US, NEIGHBOUR_MAX_US);
+                // Late readings come every night, so only a withdrawal reaches as far as a neighbour can be.
+                let is_withdrawal = change.cause != Some(HistoryChangeCause::Revised);
+                let usual_us = (device.awaited_for_us - device.delay_us).clamp(DAY_US, NEIGHBOUR_MAX_US);
+                before_us = if is_withdrawal { NEIGHBOUR_MAX_US } else { usual_us };
             }
             Term::Value(input)
                 if input.kind == device.life.kind && input.formula.is_none() && !input.attribute.property =>

@@ -215,6 +215,7 @@ impl PublisherPart {
         let bookmark = RefCell::new(bookmark);
         let selection = &self.selection;
         let cluster = &store.cluster.clone();
+        let has_own_position = matches!(self.target, Destination::Database(_));
         let sending = async {
             let target = match self.target {
                 Destination::Messages(target) => target,
@@ -241,7 +242,9 @@ impl PublisherPart {
             has_lease = &mut stopped => has_lease,
         };
         let last = bookmark.take();
-        if has_lease && !matches!(timeout(LAST_STORE_TIMEOUT, Box::pin(store.store(&last))).await, Ok(Ok(true))) {
+        let has_failed =
+            has_lease && !matches!(timeout(LAST_STORE_TIMEOUT, Box::pin(store.store(&last))).await, Ok(Ok(true)));
+        if has_failed && !has_own_position {
             log("has not stored its last position, so the next start repeats some readings");
         }
         Ok(())

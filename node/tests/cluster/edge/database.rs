@@ -147,10 +147,11 @@ async fn a_database_has_what_the_export_has_and_shows_each_reader_only_its_grant
     pair.run("twin move quay/school --to quay/academy --yes").await;
     pair.expect("SELECT count(*) FROM kvarter.readings WHERE attribute = 'cooling'", "49").await;
     pair.expect_heat().await;
+    check_erasure_between_rare_readings(&pair, start).await;
     let of_meters = "SELECT meter.device, building.title, \"floorArea\" + 1 FROM kvarter_kinds.heat_meter meter
-        JOIN kvarter_kinds.building ON building.device = meter.building ORDER BY 1";
+        JOIN kvarter_kinds.building ON building.device = meter.building WHERE meter.district = 'quay' ORDER BY 1";
     pair.expect(of_meters, "quay/a|O'Neill\"School|2001\nquay/b|O'Neill\"School|2001").await;
-    assert_eq!(pair.query("SELECT count(target_id) FROM kvarter.device_references"), "2");
+    assert_eq!(pair.query("SELECT count(target_id) FROM kvarter.device_references"), "3");
 
     for flow in [0, 5, 0] {
         pair.report("quay/pump", &format!("flow={flow}")).await;
@@ -158,7 +159,8 @@ async fn a_database_has_what_the_export_has_and_shows_each_reader_only_its_grant
             "SELECT clear_time IS NULL FROM kvarter.alarms WHERE device = 'quay/pump' ORDER BY raise_time DESC LIMIT 1";
         pair.expect(last, if flow == 0 { "t" } else { "f" }).await;
     }
-    assert_eq!(pair.query("SELECT count(*), count(description) FROM kvarter.alarms"), "2|1");
+    // An alarm that returns so soon is the same one.
+    assert_eq!(pair.query("SELECT count(*), count(description) FROM kvarter.alarms"), "1|1");
     pair.run("twin register quay/order --kind work_order status=open device=pump assignedTo=Berg description=Leak")
         .await;
     pair.expect("SELECT device, status, description FROM kvarter.work_orders", "quay/pump|open|Leak").await;
@@ -182,6 +184,19 @@ async fn a_database_has_what_the_export_has_and_shows_each_reader_only_its_grant
     pair.expect("SELECT count(*) FROM kvarter.devices WHERE labels ? 'owner'", "0").await;
     assert!(!database.back_up().contains("Berg"));
     pair.expect_export("heat_meter", "energy", "use", "amount").await;
+}
+
+/// The use after an erased span would reveal the erased count.
+async fn check_erasure_between_rare_readings(pair: &Pair<'_>, start: Timestamp) {
+    const TOTAL: &str = "SELECT round(sum(amount)) FROM kvarter.use WHERE district = 'hill' GROUP BY device";
+    pair.run("twin register hill/hut --kind building").await;
+    pair.run("twin register hill/rare --kind heat_meter building=hut").await;
+    let rows = [(-400, 100), (0, 1_000), (1, 1_001)]
+        .map(|(hours, count)| format!("hill/rare,{},{count}\n", start + SignedDuration::from_hours(hours)));
+    pair.import("energy", &rows.concat()).await;
+    pair.expect(TOTAL, "901\n901").await;
+    pair.run(&format!("twin erase-readings hill/rare --until {} --yes", start - SignedDuration::from_hours(350))).await;
+    pair.expect(TOTAL, "1\n1").await;
 }
 
 fn check_grants(pair: &Pair<'_>) {

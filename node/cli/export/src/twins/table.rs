@@ -2,9 +2,9 @@
 
 use std::collections::BTreeMap;
 
-use anyhow::Context as _;
+use anyhow::{Context as _, ensure};
 use jiff::Timestamp;
-use kvarter_api::v1::{Attribute, Kind, Twin, ValueType};
+use kvarter_api::v1::{Attribute, Kind, KindClass, Twin, ValueType};
 use kvarter_api::{Client, TwinSelection};
 use kvarter_conventions::{district_of, short};
 use kvarter_kit::{device_properties, value_to_json};
@@ -36,7 +36,12 @@ pub async fn write_parquet(
 ) -> anyhow::Result<()> {
     let kinds: BTreeMap<String, Kind> =
         client.kinds().await?.into_iter().map(|kind| (kind.name.clone(), kind)).collect();
-    let attributes = selection.kind.iter().filter_map(|name| kinds.get(name)).flat_map(|kind| &kind.attributes);
+    let kind = selection.kind.as_ref().and_then(|name| kinds.get(name));
+    ensure!(
+        kind.is_none_or(|kind| kind.class() == KindClass::Device),
+        "a Parquet file has only devices: export records and services as CSV"
+    );
+    let attributes = kind.iter().flat_map(|kind| &kind.attributes);
     let typed = Vec::from_iter(attributes.filter(|it| it.property && !fieldbus::is_attribute(&it.name)));
     let headings = Vec::from_iter(typed.iter().map(|attribute| heading(attribute)));
     let own = headings.iter().map(String::as_str).zip(typed.iter().map(|attribute| column_type(attribute)));

@@ -13,6 +13,7 @@ use tokio::task::JoinSet;
 use tokio::time::timeout;
 use tokio_postgres::Config;
 use tokio_postgres::config::{Host, SslMode};
+use tokio_postgres::error::SqlState;
 use tokio_postgres_rustls::MakeRustlsConnect;
 
 const FORM: &str = "write postgres://HOST[:PORT]/DATABASE";
@@ -124,11 +125,22 @@ fn is_local(config: &Config) -> bool {
 pub(super) fn explain(error: &anyhow::Error, target: &DatabaseTarget) -> String {
     match error.downcast_ref::<tokio_postgres::Error>() {
         Some(of_database) => match of_database.as_db_error() {
-            Some(refusal) => format!("{target} says: {}", refusal.message()),
+            Some(refusal) => format!("{target} says: {}{}", refusal.message(), advice(refusal.code())),
+            None if target.config.get_password().is_none() && format!("{error:#}").contains("password") => {
+                format!("{target} asks for a password: set --user and --password-file")
+            }
             None => format!("{target}: {error:#}"),
         },
         None if error.is::<tokio::time::error::Elapsed>() => format!("{target} or the cluster does not answer"),
         None => format!("{error:#}"),
+    }
+}
+
+fn advice(code: &SqlState) -> &'static str {
+    match *code {
+        SqlState::INSUFFICIENT_PRIVILEGE => " (make the user the owner of the database)",
+        SqlState::DUPLICATE_SCHEMA => " (rename that schema, or name another database)",
+        _ => "",
     }
 }
 

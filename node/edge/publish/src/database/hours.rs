@@ -160,8 +160,8 @@ pub(super) async fn copy(
             let span = &batch.devices[&series.0].span;
             let withdrawn = withdrawn(extent, span, batch.cause);
             deletions.extend(withdrawn.iter().map(|span| SeriesSpan::new(*series, span)));
-            // A deleted hour at a border may have other values, which the answer for a formula does not have.
-            let borders = withdrawn.into_iter().flat_map(|span| [span.start, span.end]);
+            // The deleted hours beside the span may have values, and the answer for a formula has no neighbours.
+            let borders = withdrawn.into_iter().flat_map(|wider| [wider.start, span.start, span.end, wider.end]);
             let borders = borders.filter(|time| (repair.now - AGE_MAX..repair.now + CLOCK_MARGIN).contains(time));
             let times =
                 borders.map(|time| time..time).chain(extent.times.clone()).reduce(|one, other| hull(&one, &other));
