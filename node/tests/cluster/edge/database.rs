@@ -177,7 +177,7 @@ async fn a_database_has_what_the_export_has_and_shows_each_reader_only_its_grant
     pair.expect("SELECT count(retire_time) FROM kvarter.devices", "2").await;
     pair.run("formula remove cooling").await;
     pair.expect("SELECT count(*) FROM kvarter.readings WHERE attribute = 'cooling'", "0").await;
-    pair.run("erase Berg --yes").await;
+    pair.run("erase Berg").await;
     // The first thing that a new connection does is to list all devices.
     database.crash();
     database.restart();
@@ -203,7 +203,8 @@ fn check_grants(pair: &Pair<'_>) {
     pair.database
         .query("postgres", "CREATE ROLE anna LOGIN; CREATE ROLE curious LOGIN IN ROLE pg_read_all_data")
         .unwrap();
-    let relations = "SELECT oid::regclass FROM pg_class WHERE relkind IN ('r', 'p', 'v')
+    let relations =
+        "SELECT format('%s.%I', relnamespace::regnamespace, relname) FROM pg_class WHERE relkind IN ('r', 'p', 'v')
         AND relnamespace::regnamespace::text LIKE 'kvarter%' AND relname <> 'status'";
     let counts = pair.query(relations).lines().map(|name| format!("(SELECT count(*) FROM {name})")).collect::<Vec<_>>();
     assert!(counts.len() > 20);
