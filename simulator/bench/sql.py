@@ -79,7 +79,8 @@ def measure_load(launcher: Launcher, database: str, meters: int, days: int) -> N
         load_s = time.monotonic() - began
         cost = f"{processor_s(publisher.popen.pid):.1f} s of its own CPU time, at most {peak_mib(publisher):.0f} MiB"
     tables = {name: launcher.directory / f"{name}.bin" for name in ("kvarter_store.reading", "kvarter_store.period")}
-    rows = sum(int(psql(database, f"SELECT count(*) FROM {name}")) for name in tables)
+    counts = psql(database, "SELECT count(*) FROM kvarter_store.reading; SELECT count(*) FROM kvarter_store.period")
+    rows = sum(int(count) for count in counts.split())
     print(f"first load: {rows:,} rows in {load_s:.1f} s, {rows / load_s:,.0f} a second; {cost}", flush=True)
     for name, file in tables.items():
         psql(database, f"\\copy (TABLE {name}) TO '{file}' BINARY\nTRUNCATE {name}")
@@ -104,7 +105,7 @@ def measure_parquet(launcher: Launcher, days: int) -> None:
     print(f"its export as Parquet: {median_s(lambda: export('cooling.parquet', *history, '--parquet')):.2f} s")
     query = GUIDE.split('```sql title="worst.sql"\n')[1].split("```")[0]
     with contextlib.chdir(launcher.directory):
-        print(f"the worst cooling in DuckDB: {median_s(lambda: duckdb.sql(query).fetchall()):.2f} s")
+        print(f"the worst cooling in DuckDB: {median_s(lambda: duckdb.execute(query).fetchall()):.2f} s")
 
 
 def measure_live(launcher: Launcher, database: str, devices: int, rate: int, seconds: int) -> None:

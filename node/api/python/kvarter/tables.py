@@ -44,7 +44,8 @@ async def _table(client: Client, page: str, name: str, parameters: Mapping[str, 
     if client.token is None:
         raise ValueError("tables need a profile with a token: `kvarter client add` makes one")
     if not page:
-        page = (await client.call(lambda node: ClusterAdminStub(node).GetClusterStatus, GetClusterStatusRequest())).page_address
+        status = await client.call(lambda node: ClusterAdminStub(node).GetClusterStatus, GetClusterStatusRequest())
+        page = status.page_address
     texts = {key: value.isoformat() if isinstance(value, date) else value for key, value in parameters.items()}
     path = f"{urlsplit(page).path.rstrip('/')}/{name}.parquet?{urlencode(texts, doseq=True)}"
     return await asyncio.to_thread(_download, _connection(page, client.authority), path, client.token.current())

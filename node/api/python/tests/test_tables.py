@@ -7,8 +7,8 @@ from datetime import date
 
 import duckdb
 import pyarrow.parquet as pq
-from cluster import KVARTER, ROOT, OnCluster
 
+from cluster import KVARTER, ROOT, OnCluster
 from kvarter import Client, KvarterError
 from kvarter.tables import device_table, history_table
 
@@ -40,7 +40,9 @@ class Tables(OnCluster):
             "role grant reader client:anna --district quay --about-people",
         ]:
             self.assertIsNotNone(self.ask(*command.split()), command)
-        self.export("cooling.parquet", "twin history --kind heat_meter cooling --from 2026-12-01 --to 2026-12-02 --by hour")
+        self.export(
+            "cooling.parquet", "twin history --kind heat_meter cooling --from 2026-12-01 --to 2026-12-02 --by hour"
+        )
         self.export("meters.parquet", "twin list --kind heat_meter")
         query = GUIDE.split('```sql title="worst.sql"\n')[1].split("```")[0]
         with contextlib.chdir(self.data):
@@ -56,7 +58,9 @@ class Tables(OnCluster):
             self.assertEqual(hours, pq.read_table(self.data / "cooling.parquet"))
             readings = await history_table(client, device="quay/meter", attribute=["energy", "cooling"], **day)
             self.assertEqual(readings["value"].to_pylist(), [100, 130, 150, 30, 20, 20])
-            total = await history_table(client, kind="heat_meter", attribute="energy", by="day", group="district", **day)
+            total = await history_table(
+                client, kind="heat_meter", attribute="energy", by="day", group="district", **day
+            )
             self.assertEqual(total.select(["group_name", "sum"]).to_pylist(), [{"group_name": "quay", "sum": 50}])
             buildings = await device_table(client, kind="building")
             self.assertEqual(buildings["floorArea"].to_pylist(), [2000])
