@@ -295,7 +295,7 @@ impl Story {
                     "the database has {stored:?} for {name}, not {expected:?}"
                 );
                 let values = database.values(&meter.id)?;
-                let is_right = meter.counts.is_empty() || values.iter().eq(meter.counts.iter().map(|(_, count)| count));
+                let is_right = meter.counts.is_empty() || values.iter().eq(meter.counts.values());
                 ensure!(is_right, "the database has the counts {values:?} for {name}");
             }
 
