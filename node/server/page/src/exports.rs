@@ -34,7 +34,8 @@ const TIME_MAX: Duration = Duration::from_secs(50);
 /// From the answer to its last byte, or between two parts of a stream. A download that stalls must not keep its turn.
 const SEND_TIME_MAX: Duration = Duration::from_secs(120);
 const CHUNK_BYTES: usize = 64 << 10;
-pub(crate) const PARQUET: &str = "application/vnd.apache.parquet";
+/// Generators of clients do not know the media type of Parquet, and would leave out the answer.
+pub(crate) const PARQUET: &str = "application/octet-stream";
 
 /// Makes the file at an address by calls of the API, and sends it in parts. Its future runs on a thread that may block.
 pub type WriteExport = fn(Uri, Routes, mpsc::Sender<Vec<u8>>) -> LocalBoxFuture<'static, Result<(), Status>>;
