@@ -93,8 +93,11 @@ async fn every_connector_stores_each_acknowledged_message_once_despite_killed_pr
         peer.set_up(&cluster).await;
         case::add_client(name, &cluster, &dir.path().join(name)).await;
     }
-    let starts = peers.into_iter().map(|(name, peer)| Case::start(name, peer, &cluster, dir.path().join(name)));
-    let cases = join_all(starts).await;
+    // A connector gives up if its first call takes too long, which it can when all of them start at once.
+    let mut cases = Vec::new();
+    for (name, peer) in peers {
+        cases.push(Case::start(name, peer, &cluster, dir.path().join(name)).await);
+    }
 
     each(&cases, async |case| case.check_first_sight().await).await;
     lose_majority(&mut cluster, &cases).await;
