@@ -1,20 +1,21 @@
 //! Runs the [`Follower`] of one formula: follows the feeds of all shards, and stores the results that have changed.
 
-use std::collections::{BTreeMap, BTreeSet};
+mod summaries;
+mod trust;
+
+use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures::StreamExt as _;
 use futures::future::join_all;
 use futures::stream::{self, BoxStream, SelectAll};
-use kvarter_actors::formula::{Formula, Input};
+use kvarter_actors::formula::Formula;
 use kvarter_actors::message::{self, Failure, FailureReason};
-use kvarter_actors::{Catalog, FeedEntry, FormulaDocument, ValueRef, is_trusted_by_schedules};
+use kvarter_actors::{Catalog, FeedEntry, FormulaDocument};
 use kvarter_cluster::{LogIndex, ShardId};
-use kvarter_control::Time;
-use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::{DAY_US, HOUR, SECOND_US, to_micros};
-use kvarter_formulas::{DeviceIndex, Follower, Job, KeptHours, Outbox, Parcel, PastChange};
+use kvarter_formulas::{Follower, Job, Outbox, Parcel, PastChange};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::Status;
@@ -35,8 +36,6 @@ const PAUSE_MAX: Duration = Duration::from_secs(30);
 const LISTENING: Duration = Duration::from_millis(20);
 /// The jobs that read history together.
 const BATCH_JOBS: usize = 512;
-/// A row of summaries has up to 4 kB.
-const ROWS_PER_REQUEST: usize = 200;
 /// How often the inputs of the results that steer are checked as a schedule would check them.
 const TRUST_INTERVAL: Duration = Duration::from_secs(5);
 
@@ -191,80 +190,6 @@ impl Runner<'_> {
             }
         }
         self.send(outbox).await.and(outcome)
-    }
-
-    /// The devices on whose results a schedule acts, although it would not trust one of their inputs, or cannot read it.
-    async fn distrusted_subjects(&self, now_us: i64) -> BTreeSet<DeviceIndex> {
-        let evaluation = self.follower.evaluation();
-        let directory = evaluation.directory();
-        let catalog = self.source.city.catalog().borrow().clone();
-        let mut distrusted = BTreeSet::new();
-        for subject in self.follower.steering_subjects() {
-            let inputs = evaluation.inputs(subject);
-            let names = inputs.iter().map(|(device, _)| directory.device(*device).name().to_owned());
-            let mut twins = BTreeMap::new();
-            for (shard, names) in self.source.city.names_by_shard(names.collect::<BTreeSet<_>>()) {
-                match self.source.read(shard, &names).await {
-                    Ok(read) => twins.extend(read.into_iter().map(|twin| (twin.id, twin))),
-                    Err(error) => tracing::info!(
-                        formula = self.name(),
-                        error = error.message(),
-                        "a formula distrusts inputs that it cannot read"
-                    ),
-                }
-            }
-            let is_trusted = |(device, input): &(DeviceIndex, &Input)| {
-                let found = twins.get(&directory.device(*device).life.id).zip(catalog.kind(&input.kind));
-                found.is_some_and(|(twin, kind)| {
-                    is_trusted_by_schedules(twin, kind, input.attribute.number, Time(now_us))
-                })
-            };
-            distrusted.extend((!inputs.iter().all(is_trusted)).then_some(subject));
-        }
-        distrusted
-    }
-
-    /// Stores the summaries of a released total that `jobs` have changed. They must be in history before the change is announced.
-    async fn keep_summaries(&self, jobs: &[Job], now_us: i64) -> Result<(), Status> {
-        let evaluation = self.follower.evaluation();
-        let mut starts: Vec<_> = jobs.iter().filter_map(|job| Some((job.keeps_from_us?, job))).collect();
-        starts.sort_unstable_by_key(|(from_us, job)| (*from_us, job.subject));
-        for batch in starts.chunk_by(|one, next| one.0 / DAY_US == next.0 / DAY_US).flat_map(|it| it.chunks(BATCH_JOBS))
-        {
-            let subjects: Vec<_> = batch.iter().map(|(_, job)| job.subject).collect();
-            let corrected: Vec<_> = batch.iter().map(|(_, job)| (job.subject, job.corrected())).collect();
-            let mut slices =
-                self.source.slices(evaluation, &subjects, self.source.hour_begin_us(batch[0].0)..now_us + 1, true);
-            while let Some((_, inputs)) = slices.next_inputs().await? {
-                self.store_rows(evaluation.rows_to_keep(&corrected, inputs)).await?;
-            }
-        }
-        Ok(())
-    }
-
-    async fn store_rows(&self, rows: Vec<(DeviceIndex, i64, String)>) -> Result<(), Status> {
-        let directory = self.follower.evaluation().directory();
-        let mut by_shard = BTreeMap::<_, Vec<_>>::new();
-        for (subject, observed_us, text) in rows {
-            let device = directory.device(subject);
-            let shard = route::shard_of(&self.source.city, district_of_short(device.name())).await?;
-            by_shard.entry(shard).or_default().push(message::EarlierReading {
-                name: device.name().to_owned(),
-                id: KeptHours::row_id(device.life.id),
-                attribute: directory.formula().document.kept_series(),
-                observed_us,
-                value: Some(ValueRef::Text(&text).to_message()),
-                ..Default::default()
-            });
-        }
-        for (shard, rows) in by_shard {
-            for kept in rows.chunks(ROWS_PER_REQUEST).map(<[_]>::to_vec) {
-                let request =
-                    message::StoreResults { kept, documents_version: self.documents_version, ..Default::default() };
-                ask::ask(&self.source.city, shard, request, own_context()).await?;
-            }
-        }
-        Ok(())
     }
 
     async fn complete_from_history(&mut self, jobs: &[Job], now_us: i64, outbox: &mut Outbox) -> Result<(), Status> {
