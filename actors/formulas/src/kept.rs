@@ -45,26 +45,6 @@ struct Spread {
     duration_us: i64,
 }
 
-/// The first and the last time of readings that came late, or were replaced or undone.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CorrectedSpan {
-    pub(crate) first_us: i64,
-    pub(crate) last_us: i64,
-}
-
-impl CorrectedSpan {
-    pub(crate) const NONE: Self = Self { first_us: i64::MAX, last_us: i64::MIN };
-
-    pub(crate) fn joined(self, other: Self) -> Self {
-        Self { first_us: self.first_us.min(other.first_us), last_us: self.last_us.max(other.last_us) }
-    }
-
-    /// Whether it bears on the hour that ends at `end_us`. A count bears on the hours before and after it.
-    pub(crate) fn has_hour(self, end_us: i64) -> bool {
-        self.first_us <= end_us && end_us - HOUR_US <= self.last_us
-    }
-}
-
 /// What history has of one device's released total, for some days.
 #[derive(Debug, Default)]
 pub struct KeptHours {

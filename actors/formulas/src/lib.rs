@@ -17,6 +17,7 @@ mod kept;
 mod members;
 mod sample;
 mod series;
+mod span;
 #[cfg(test)]
 mod tests;
 
@@ -24,6 +25,7 @@ pub use device::{Device, TwinAddress};
 pub use directory::{DeviceIndex, Directory};
 pub use evaluation::{Evaluation, Inputs, Need};
 pub use follower::{Follower, Job, Outbox, Parcel, PastChange};
-pub use kept::{CorrectedSpan, KeptHours};
+pub use kept::KeptHours;
 pub use sample::{ResultQuality, Sample};
 pub use series::{Hours, Series};
+pub use span::TimeSpan;

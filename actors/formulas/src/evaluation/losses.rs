@@ -13,9 +13,10 @@ use kvarter_conventions::time::{DAY_US, HOUR_US, to_micros};
 use super::past::Pass;
 use super::{Evaluation, Inputs, Need};
 use crate::directory::DeviceIndex;
-use crate::kept::{CorrectedSpan, HourSummary};
+use crate::kept::HourSummary;
 use crate::sample::Sample;
 use crate::series::{self, Hours, NEIGHBOUR_MAX_US, Series};
+use crate::span::TimeSpan;
 
 /// The times at which a total has lost inputs.
 struct LostSpans(Vec<Range<i64>>);
@@ -31,7 +32,7 @@ impl Evaluation {
     /// `inputs` has results.
     pub fn rows_to_keep(
         &self,
-        subjects: &[(DeviceIndex, CorrectedSpan)],
+        subjects: &[(DeviceIndex, TimeSpan)],
         mut inputs: Inputs,
     ) -> Vec<(DeviceIndex, i64, String)> {
         let formula = self.formula();

@@ -1,7 +1,5 @@
 //! Reads the facts of a shard, and notes which devices have changed, and for which times.
 
-use std::ops::RangeInclusive;
-
 use kvarter_actors::formula::{Input, Term, value_code};
 use kvarter_actors::message::{self, HistoryChangeCause, fact::Fact};
 use kvarter_actors::{AttributeNumber, Reading, ReadingMark, Summary};
@@ -10,67 +8,65 @@ use kvarter_conventions::time::{DAY_US, EARLIEST_US};
 use super::Follower;
 use crate::device::TwinAddress;
 use crate::directory::DeviceIndex;
-use crate::kept::CorrectedSpan;
 use crate::sample::{ResultQuality, Sample};
 use crate::series::NEIGHBOUR_MAX_US;
+use crate::span::TimeSpan;
 
 /// The causes of a change of the past, the one that a reader of the feed must least miss last.
 const CAUSES: [HistoryChangeCause; 3] =
     [HistoryChangeCause::Revised, HistoryChangeCause::Undone, HistoryChangeCause::Erased];
 
-/// The times for which inputs have changed.
+/// How inputs have changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct Change {
-    pub(super) first_us: i64,
-    pub(super) last_us: i64,
+    pub(super) times: TimeSpan,
     /// `None`: there were only new readings.
     pub(super) cause: Option<HistoryChangeCause>,
     /// Whether all of it comes from people's imports.
     pub(super) is_imported: bool,
-    pub(super) corrected: CorrectedSpan,
+    /// The times of the readings that came late, or were replaced or undone.
+    pub(super) corrected: TimeSpan,
 }
 
 impl Change {
     pub(super) const NONE: Self =
-        Self { first_us: i64::MAX, last_us: i64::MIN, cause: None, is_imported: true, corrected: CorrectedSpan::NONE };
+        Self { times: TimeSpan::NONE, cause: None, is_imported: true, corrected: TimeSpan::NONE };
     pub(super) const WHOLE_PAST: Self = Self {
-        first_us: EARLIEST_US,
-        last_us: i64::MAX,
+        times: TimeSpan { first_us: EARLIEST_US, last_us: i64::MAX },
         cause: Some(HistoryChangeCause::Revised),
         is_imported: false,
-        corrected: CorrectedSpan::NONE,
+        corrected: TimeSpan::NONE,
     };
 
     /// A change of stored readings from `first_us` to `last_us`.
     fn of_readings(first_us: i64, last_us: i64, cause: Option<HistoryChangeCause>, is_imported: bool) -> Self {
+        let times = TimeSpan { first_us, last_us };
         let is_correction = cause.is_some_and(|cause| cause != HistoryChangeCause::Erased);
-        let corrected = if is_correction { CorrectedSpan { first_us, last_us } } else { CorrectedSpan::NONE };
-        Self { first_us, last_us, cause, is_imported, corrected }
+        Self { times, cause, is_imported, corrected: if is_correction { times } else { TimeSpan::NONE } }
     }
 
     pub(super) fn add(&mut self, other: Self) {
         let rank = |cause: &HistoryChangeCause| CAUSES.iter().position(|known| known == cause);
-        self.first_us = self.first_us.min(other.first_us);
-        self.last_us = self.last_us.max(other.last_us);
+        self.times = self.times.joined(other.times);
         self.cause = self.cause.into_iter().chain(other.cause).max_by_key(rank);
         self.is_imported &= other.is_imported;
         self.corrected = self.corrected.joined(other.corrected);
     }
 
     /// Includes the `hours` that have got their results.
-    pub(super) fn with_hours(mut self, hours: RangeInclusive<i64>) -> Self {
+    pub(super) fn with_hours(mut self, hours: TimeSpan) -> Self {
         let is_imported = self.is_imported && self != Self::NONE;
-        self.add(Self { first_us: *hours.start(), last_us: *hours.end(), is_imported, ..Self::NONE });
+        self.add(Self { times: hours, is_imported, ..Self::NONE });
         self
     }
 
     pub(super) fn is_whole(self) -> bool {
-        self.last_us == i64::MAX
+        self.times.last_us == i64::MAX
     }
 
     /// Whether it may have altered the result at this time.
     pub(super) fn reaches(self, time_us: i64) -> bool {
-        self.cause.is_some() && self.first_us <= time_us
+        self.cause.is_some() && self.times.first_us <= time_us
     }
 }
 
@@ -142,7 +138,7 @@ impl Follower {
             }
             if let Some(last) = last.filter(|_| is_newer && self.is_counter(index, attribute)) {
                 // The use since the previous reading is known now.
-                change.first_us = last.time_us;
+                change.times.first_us = last.time_us;
             }
         }
         self.changes.entry(address).or_insert(Change::NONE).add(change);
@@ -170,8 +166,8 @@ impl Follower {
             }
             _ => {}
         });
-        let last_us = change.last_us.saturating_add(before_us.max(after_us));
-        Change { first_us: change.first_us - before_us, last_us, ..change }
+        let last_us = change.times.last_us.saturating_add(before_us.max(after_us));
+        Change { times: TimeSpan { first_us: change.times.first_us - before_us, last_us }, ..change }
     }
 
     fn is_counter(&self, device: DeviceIndex, attribute: AttributeNumber) -> bool {
@@ -198,7 +194,7 @@ impl Follower {
                 let is_it = |it: &Input| it.kind == device.life.kind && it.attribute.number == number && is_kept(it);
                 directory.formula.program.has(|term| term.input().is_some_and(is_it))
             };
-            numbers.any(is_kept_input).then_some(Change { corrected: CorrectedSpan::NONE, ..change })
+            numbers.any(is_kept_input).then_some(Change { corrected: TimeSpan::NONE, ..change })
         };
         for address in changed.devices.iter().map(|number| TwinAddress { shard, number: *number }) {
             let unread = || self.outdated.contains_key(&address).then_some(change);

@@ -9,8 +9,8 @@ use super::changes::Change;
 use super::{Due, Follower, Outbox};
 use crate::directory::DeviceIndex;
 use crate::evaluation::pending_after_us;
-use crate::kept::CorrectedSpan;
 use crate::sample::{ResultQuality, Sample};
+use crate::span::TimeSpan;
 
 /// An alarm's condition that was over when its readings arrived stays in the twin this long, so that the service `alarms`
 /// sees it.
@@ -33,7 +33,7 @@ pub struct Job {
 
 impl Job {
     /// The times at which its inputs have been corrected.
-    pub fn corrected(&self) -> CorrectedSpan {
+    pub fn corrected(&self) -> TimeSpan {
         self.change.corrected
     }
 }
@@ -42,8 +42,8 @@ impl Follower {
     /// `None`: the device has no twin, and the change has not altered its past.
     pub(super) fn job(&self, subject: DeviceIndex, change: Change, now_us: i64) -> Option<Job> {
         let device = self.evaluation.directory.device(subject);
-        let has_skipped =
-            self.evaluation.formula().is_alarm() && change.last_us.saturating_sub(change.first_us) > OVERTAKEN_MAX_US;
+        let has_skipped = self.evaluation.formula().is_alarm()
+            && change.times.last_us.saturating_sub(change.times.first_us) > OVERTAKEN_MAX_US;
         let span = match device.address {
             Some(_) if self.evaluation.needs_history() || has_skipped => self.span(subject, change, now_us),
             Some(_) => None,
@@ -99,7 +99,7 @@ impl Follower {
                 if let Some((settled_us, newest)) = self.settled_us(job.subject).zip(newest)
                     && newest.time_us > settled_us =>
             {
-                job.change.with_hours(settled_us + HOUR_US..=newest.time_us)
+                job.change.with_hours(TimeSpan { first_us: settled_us + HOUR_US, last_us: newest.time_us })
             }
             (true, _) => job.change,
             // No later erasure would reach the results of a device that has left the selection.
@@ -126,7 +126,7 @@ impl Follower {
     ) -> Option<i64> {
         let formula = Some(self.evaluation.formula()).filter(|formula| formula.document.is_released)?;
         let kept_until_us = self.kept_until_us.get(&subject).copied().unwrap_or(self.kept_before_us);
-        let from_us = kept_until_us.min(change.first_us.max(EARLIEST_US));
+        let from_us = kept_until_us.min(change.times.first_us.max(EARLIEST_US));
         if formula.program.is_hourly {
             return [Some(from_us), span.map(|it| it.start), self.settled_us(subject)].into_iter().flatten().min();
         }
@@ -148,7 +148,7 @@ impl Follower {
             span = awaited_us.fold(newest_us, i64::min) - margin_us..newest_us + 1;
             // A file can bring several days, of which only the first have results.
             if let Some(stored) = stored.filter(|_| !change.is_whole()) {
-                span.start = span.start.min(change.first_us.max(stored.time_us));
+                span.start = span.start.min(change.times.first_us.max(stored.time_us));
             }
         }
         if let Some(from_us) = episodes_from_us(stored, change, now_us).filter(|_| formula.is_alarm()) {
@@ -183,19 +183,20 @@ impl Follower {
         let formula = self.evaluation.formula();
         let step_us = if formula.program.is_hourly { HOUR_US } else { 0 };
         let overtaken_before_us = newest.map_or(i64::MIN, |it| it.time_us - step_us - OVERTAKEN_MAX_US);
-        if change.cause.is_none() && change.first_us >= overtaken_before_us || change.first_us > change.last_us {
+        if change.cause.is_none() && change.times.first_us >= overtaken_before_us || change.times.is_empty() {
             return None;
         }
         // A released total keeps its figures through an erasure.
         let cause = change.cause.filter(|cause| *cause != HistoryChangeCause::Erased || !formula.document.is_released);
         Some(message::HistoryChanged {
             attributes: formula.attributes().map(|it| it.name.clone()).collect(),
-            first_us: change.first_us.max(EARLIEST_US),
+            first_us: change.times.first_us.max(EARLIEST_US),
             last_us: change
+                .times
                 .last_us
                 .saturating_add(to_micros(formula.program.reach()) + step_us)
                 .min(now_us)
-                .max(change.first_us),
+                .max(change.times.first_us),
             cause: cause.unwrap_or(HistoryChangeCause::Revised).into(),
             is_imported: change.is_imported,
             ..message::HistoryChanged::default()
@@ -206,7 +207,7 @@ impl Follower {
 /// From when on an alarm's results are new to its twin. Imported history raises no alarms.
 fn episodes_from_us(stored: Option<Sample>, change: Change, now_us: i64) -> Option<i64> {
     let arrived_us =
-        (change.first_us <= change.last_us && !change.is_imported && !change.is_whole()).then_some(change.first_us);
+        (!change.times.is_empty() && !change.is_imported && !change.is_whole()).then_some(change.times.first_us);
     let from_us = stored.map(|stored| stored.time_us + 1).or(arrived_us)?;
     Some(from_us.max(now_us - EPISODE_AGE_MAX_US))
 }

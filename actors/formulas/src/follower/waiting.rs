@@ -33,7 +33,7 @@ impl Follower {
 
     /// Whether the new readings of `change` alter no result of `subject` yet. It is then due when its counters are overdue.
     pub(super) fn waits(&mut self, subject: DeviceIndex, change: Change, now_us: i64) -> bool {
-        let Some(settled_us) = self.settled_us(subject).filter(|it| *it <= change.first_us) else { return false };
+        let Some(settled_us) = self.settled_us(subject).filter(|it| *it <= change.times.first_us) else { return false };
         let end_us = settled_us + HOUR_US;
         let overdue_us = |(device, counter): &(DeviceIndex, AttributeNumber)| {
             let device = self.evaluation.directory.device(*device);
