@@ -2,14 +2,16 @@
 //!
 //! 1. It passes on the entries of all shards ([`Follower::on_entry`]).
 //! 2. It reads the twins that have changed in other ways than by a reading ([`Follower::outdated_names`]).
-//! 3. It takes the [`Job`]s, keeps the summaries of a released total, and completes each job with what history has.
-//! 4. It sends the [`Outbox`] to the shards.
+//! 3. It finds the readings around the counts that have changed ([`Follower::changed_counters`]).
+//! 4. It takes the [`Job`]s, keeps the summaries of a released total, and completes each job with what history has.
+//! 5. It sends the [`Outbox`] to the shards.
 //!
 //! All state follows from twins and history, so a follower on another node can take over at any time.
 
 mod changes;
 mod dependents;
 mod jobs;
+mod neighbours;
 mod outbox;
 mod waiting;
 
@@ -20,6 +22,7 @@ use kvarter_conventions::time::EARLIEST_US;
 
 use self::changes::Change;
 pub use self::jobs::Job;
+pub use self::neighbours::{ChangedCounters, Neighbours};
 pub use self::outbox::{Outbox, Parcel};
 use crate::device::TwinAddress;
 use crate::directory::{DeviceIndex, Directory};
@@ -147,7 +150,7 @@ impl Follower {
             || self.due.values().any(|due| due.change != Change::NONE)
     }
 
-    pub fn take_jobs(&mut self, now_us: i64) -> Vec<Job> {
+    pub fn take_jobs(&mut self, counters: &ChangedCounters, now_us: i64) -> Vec<Job> {
         let (directory, outdated) = (&self.evaluation.directory, &self.outdated);
         let changes = self.changes.extract_if(|address, _| !outdated.contains_key(address));
         let mut changed: Vec<_> =
@@ -155,7 +158,7 @@ impl Follower {
         if !self.replaced.is_empty() {
             let replaced = Vec::from_iter(std::mem::take(&mut self.replaced));
             // The totals that a device has left change too.
-            self.spread(&replaced);
+            self.spread(&replaced, counters);
             self.evaluation.link();
             self.awaited.clear();
             self.common = CommonTotals::default();
@@ -163,7 +166,7 @@ impl Follower {
             changed.extend(replaced);
         }
         self.common.forget(&Vec::from_iter(changed.iter().map(|(device, _)| *device)));
-        self.spread(&changed);
+        self.spread(&changed, counters);
         let mut due: Vec<_> = self.due.extract_if(.., |_, due| due.time_us <= now_us).collect();
         if self.evaluation.formula().program.is_hourly {
             due.retain(|(subject, due)| !(due.has_only_readings && self.waits(*subject, due.change, now_us)));

@@ -6,12 +6,9 @@
 use std::ops::Range;
 
 use kvarter_actors::formula::{Program, Total, TotalFunction, WindowFunction};
-use kvarter_conventions::time::{DAY_US, HOUR_US};
+use kvarter_conventions::time::HOUR_US;
 
 use crate::sample::{ResultQuality, Sample, Tally, fewest_households};
-
-/// History connects no readings that are further apart.
-pub(crate) const NEIGHBOUR_MAX_US: i64 = 35 * DAY_US;
 
 /// In strictly rising order of time. No value is expected before the first sample.
 pub type Series = Vec<Sample>;

@@ -8,7 +8,7 @@ use kvarter_api::v1::{EraseReadingsRequest, FeedFilter, Formula, GetTwinHistoryR
 use kvarter_kit::time;
 use tokio::time::sleep;
 
-use crate::scene::{BIN, LAMP, SETTLING, Scene, hour, level, run, used};
+use crate::scene::{BIN, LAMP, SETTLING, Scene, hour, level, reading, run, used};
 use crate::target::Target;
 
 const ZONE: &str = "north/zone";
@@ -157,6 +157,29 @@ async fn a_target_loses_the_results_of_erased_inputs_also_for_a_retired_total_an
         scene.expect(light, &[1.0, 2.0, 3.0]).await;
         scene.town.client().remove_formula("light").await.unwrap();
         scene.expect(light, &[]).await;
+        scene
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_late_count_changes_the_results_at_a_target_throughout_the_gap_that_it_falls_into() {
+    run(async {
+        let scene = Scene::start(1).await;
+        scene.register("north/a", LAMP.0, &[]).await;
+        scene.put_total("light", "use(north/a.lifetimePowerConsumption)").await;
+        let _publisher = scene.publish(FeedFilter::default()).await;
+        let count = |hours_ago: i64, value: f64| ImportedReading {
+            observe_time: Some(time::to_message(hour(0) - jiff::SignedDuration::from_hours(hours_ago))),
+            ..reading("north/a", LAMP.1, 0, value)
+        };
+        let rounded = |target: &Target| light(target).into_iter().map(f64::round).collect();
+        scene.deliver("first", vec![count(72, 100.0), count(0, 244.0)]).await;
+        scene.expect(rounded, &[2.0; 72]).await;
+        scene.deliver("late", vec![count(36, 136.0)]).await;
+        scene.expect(rounded, &[[1.0; 36], [3.0; 36]].concat()).await;
+        scene.undo("late").await;
+        scene.expect(rounded, &[2.0; 72]).await;
         scene
     })
     .await;

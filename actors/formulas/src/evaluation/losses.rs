@@ -8,6 +8,7 @@ use std::collections::BTreeSet;
 use std::ops::Range;
 
 use kvarter_actors::formula::{Formula, Term};
+use kvarter_conventions::counter::NEIGHBOUR_DISTANCE_MAX_US;
 use kvarter_conventions::time::{DAY_US, HOUR_US, to_micros};
 
 use super::past::Pass;
@@ -15,7 +16,7 @@ use super::{Evaluation, Inputs, Need};
 use crate::directory::DeviceIndex;
 use crate::kept::HourSummary;
 use crate::sample::Sample;
-use crate::series::{self, Hours, NEIGHBOUR_MAX_US, Series};
+use crate::series::{self, Hours, Series};
 use crate::span::TimeSpan;
 
 /// The times at which a total has lost inputs.
@@ -107,7 +108,8 @@ impl Evaluation {
         let expired = inputs.expired_until_us.map(|until_us| i64::MIN..until_us);
         let mut spans = Vec::from_iter(expired.clone());
         let is_near = |loss: &&Range<i64>| {
-            loss.start - NEIGHBOUR_MAX_US < inputs.span.end && inputs.span.start < loss.end + NEIGHBOUR_MAX_US
+            loss.start - NEIGHBOUR_DISTANCE_MAX_US < inputs.span.end
+                && inputs.span.start < loss.end + NEIGHBOUR_DISTANCE_MAX_US
         };
         for need in needs {
             let series = inputs.series.get(need).map_or(&[][..], Vec::as_slice);
@@ -116,8 +118,8 @@ impl Evaluation {
                 let times_us = series.iter().filter(|sample| sample.is_reading).map(|sample| sample.time_us);
                 let before_us = times_us.clone().rfind(|time_us| *time_us < loss.start);
                 let after_us = times_us.clone().find(|time_us| *time_us >= loss.end);
-                let start_us = before_us.unwrap_or(loss.start.saturating_sub(NEIGHBOUR_MAX_US));
-                let end_us = after_us.unwrap_or(loss.end.saturating_add(NEIGHBOUR_MAX_US)).min(retired_us);
+                let start_us = before_us.unwrap_or(loss.start.saturating_sub(NEIGHBOUR_DISTANCE_MAX_US));
+                let end_us = after_us.unwrap_or(loss.end.saturating_add(NEIGHBOUR_DISTANCE_MAX_US)).min(retired_us);
                 spans.push(start_us..end_us.saturating_add(to_micros(formula.program.reach())));
             }
         }

@@ -95,7 +95,7 @@ impl Evaluation {
 
 impl Need {
     /// `None`: `term` reads no history of `device` itself.
-    pub(super) fn of(device: DeviceIndex, term: &Term) -> Option<Self> {
+    pub(crate) fn of(device: DeviceIndex, term: &Term) -> Option<Self> {
         let stored = term.input().filter(|input| input.formula.is_none() && !input.attribute.property)?;
         Some(need(device, stored, matches!(term, Term::Use(_))))
     }

@@ -1,15 +1,14 @@
 //! Reads the facts of a shard, and notes which devices have changed, and for which times.
 
-use kvarter_actors::formula::{Input, Term, value_code};
+use kvarter_actors::formula::{Input, value_code};
 use kvarter_actors::message::{self, HistoryChangeCause, fact::Fact};
 use kvarter_actors::{AttributeNumber, Reading, ReadingMark, Summary};
-use kvarter_conventions::time::{DAY_US, EARLIEST_US};
+use kvarter_conventions::time::EARLIEST_US;
 
 use super::Follower;
 use crate::device::TwinAddress;
 use crate::directory::DeviceIndex;
 use crate::sample::{ResultQuality, Sample};
-use crate::series::NEIGHBOUR_MAX_US;
 use crate::span::TimeSpan;
 
 /// The causes of a change of the past, the one that a reader of the feed must least miss last.
@@ -62,6 +61,11 @@ impl Change {
 
     pub(super) fn is_whole(self) -> bool {
         self.times.last_us == i64::MAX
+    }
+
+    /// Whether it concerns some of the past readings, and not all results or only new readings.
+    pub(super) fn is_of_readings(self) -> bool {
+        self.cause.is_some() && self.times != Self::WHOLE_PAST.times
     }
 
     /// Whether it may have altered the result at this time.
@@ -142,32 +146,6 @@ impl Follower {
             }
         }
         self.changes.entry(address).or_insert(Change::NONE).add(change);
-    }
-
-    /// Extends a change of the past of `device` to the times at which its readings count. A value holds until it is stale,
-    /// and a count bears on the use between its neighbours.
-    pub(super) fn with_neighbours(&self, device: DeviceIndex, change: Change) -> Change {
-        if change.cause.is_none() {
-            return change;
-        }
-        let device = self.evaluation.directory.device(device);
-        let (mut before_us, mut after_us) = (0, 0);
-        self.evaluation.formula().program.visit(&mut |term| match term {
-            Term::Use(input) if input.kind == device.life.kind => {
-                // Late readings come every night, so only a withdrawal reaches as far as a neighbour can be.
-                let is_withdrawal = change.cause != Some(HistoryChangeCause::Revised);
-                let usual_us = (device.awaited_for_us - device.delay_us).clamp(DAY_US, NEIGHBOUR_MAX_US);
-                before_us = if is_withdrawal { NEIGHBOUR_MAX_US } else { usual_us };
-            }
-            Term::Value(input)
-                if input.kind == device.life.kind && input.formula.is_none() && !input.attribute.property =>
-            {
-                after_us = device.holds_for_us(input).unwrap_or(NEIGHBOUR_MAX_US).max(after_us);
-            }
-            _ => {}
-        });
-        let last_us = change.times.last_us.saturating_add(before_us.max(after_us));
-        Change { times: TimeSpan { first_us: change.times.first_us - before_us, last_us }, ..change }
     }
 
     fn is_counter(&self, device: DeviceIndex, attribute: AttributeNumber) -> bool {

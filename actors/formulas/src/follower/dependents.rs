@@ -3,15 +3,15 @@
 use kvarter_actors::formula::Term;
 
 use super::changes::Change;
-use super::{Due, Follower};
+use super::{ChangedCounters, Due, Follower};
 use crate::directory::DeviceIndex;
 
 impl Follower {
     /// Makes the results due that depend on the `changed` devices.
-    pub(super) fn spread(&mut self, changed: &[(DeviceIndex, Change)]) {
+    pub(super) fn spread(&mut self, changed: &[(DeviceIndex, Change)], counters: &ChangedCounters) {
         let mut common = None;
         for (device, change) in changed {
-            let change = &self.with_neighbours(*device, *change);
+            let change = &self.with_neighbours(*device, *change, counters);
             if self.evaluation.directory.device(*device).life.kind == self.evaluation.formula().document.kind {
                 self.make_due(*device, *change);
             }

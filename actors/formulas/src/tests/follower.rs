@@ -1,11 +1,12 @@
 //! Tests what a follower writes into twins, and what it announces.
 
 use kvarter_actors::message::{self, HistoryChangeCause, fact::Fact};
-use kvarter_conventions::time::{MINUTE_US, SECOND_US};
+use kvarter_conventions::counter::{HINDSIGHT_US, MEMORY_US};
+use kvarter_conventions::time::{HOUR_US, MINUTE_US, SECOND_US};
 
 use super::town::{SHARD, Town, hour};
 use crate::ResultQuality::{self, Good, Uncertain};
-use crate::{Follower, Outbox, PastChange};
+use crate::{ChangedCounters, Follower, Outbox, PastChange};
 
 /// A follower with the town whose history it reads.
 pub(super) struct Live {
@@ -29,7 +30,13 @@ impl Live {
         self.town.now_us = now_us;
         self.follower.on_entry(SHARD, facts);
         let mut outbox = Outbox::default();
-        for job in self.follower.take_jobs(now_us) {
+        let mut counters = self.follower.changed_counters();
+        for (need, neighbours) in &mut counters {
+            let name = self.follower.evaluation().directory().device(need.device).name().to_owned();
+            let readings = self.town.history.get(&(name, need.attribute.clone())).into_iter().flatten();
+            readings.for_each(|reading| neighbours.add_reading(reading.time_us));
+        }
+        for job in self.follower.take_jobs(&counters, now_us) {
             let past = job.span.clone().map(|span| self.town.evaluate(self.follower.evaluation(), job.subject, span));
             self.follower.complete(&job, &past.unwrap_or_default(), now_us, &mut outbox);
         }
@@ -134,6 +141,29 @@ fn the_erasure_of_a_member_is_announced_for_its_sum() {
 }
 
 #[test]
+fn a_revised_count_is_announced_from_the_reading_before_it_to_the_one_after_it() {
+    let day = |number: i64| hour(24 * number);
+    let mut town = Town::new("heat_meter", "2 * use(energy)");
+    town.register("a/it", "heat_meter");
+    town.report("a/it", "energy", &[1, 30, 31, 32, 50, 99].map(|number| (day(number), 1.0)));
+    town.now_us = day(100);
+    let mut live = Live::new(town);
+    for (revised, before, after) in [(31, 30, 32), (15, 1, 30)] {
+        let changed = message::HistoryChanged {
+            devices: vec![0],
+            attributes: vec!["energy".to_owned()],
+            first_us: day(revised),
+            last_us: day(revised),
+            ..Default::default()
+        };
+        let facts = vec![message::Fact { fact: Some(Fact::HistoryChanged(changed)), ..Default::default() }];
+        live.turn(&message::Facts { facts, ..Default::default() }, day(100));
+        let announced = live.announced.pop().map(|it| (it.first_us, it.last_us));
+        assert_eq!(announced, Some((day(before) - HINDSIGHT_US, day(after) + MEMORY_US + HOUR_US)));
+    }
+}
+
+#[test]
 fn the_hours_that_have_waited_for_a_meter_are_announced_when_it_is_overdue() {
     let mut town = Town::new("building", super::SCHOOL_USE);
     town.register("a/school", "building");
@@ -157,13 +187,13 @@ fn a_sum_of_use_reads_no_history_until_its_last_meter_has_passed_the_hour() {
     let mut live = Live::new(town);
     for (meter, end) in [("a/1", 2), ("a/1", 3)] {
         live.follower.on_entry(SHARD, &live.town.report(meter, "energy", &[(hour(end), 5.0)]));
-        assert!(live.follower.take_jobs(hour(end)).is_empty() && !live.follower.has_backlog());
+        assert!(live.follower.take_jobs(&ChangedCounters::new(), hour(end)).is_empty() && !live.follower.has_backlog());
     }
     let facts = live.town.report("a/2", "energy", &[(hour(2), 1.0)]);
     live.turn(&facts, hour(3));
     assert_eq!(live.shown("a/school"), Some((hour(2), 6.0, Good)));
     live.follower.on_entry(SHARD, &live.town.report("a/1", "energy", &[(hour(4), 5.0)]));
-    assert!(live.follower.take_jobs(hour(4)).is_empty());
+    assert!(live.follower.take_jobs(&ChangedCounters::new(), hour(4)).is_empty());
     live.wait_until(hour(32) + 1);
     assert_eq!(live.shown("a/school"), Some((hour(4), 5.0, Uncertain)));
 }

@@ -10,8 +10,7 @@ mod stored;
 use std::ops::Range;
 
 use kvarter_conventions::ErasedSpans;
-use kvarter_conventions::counter::{HANDOVER_US, Source};
-use kvarter_conventions::time::DAY_US;
+use kvarter_conventions::counter::{HANDOVER_US, NEIGHBOUR_DISTANCE_MAX_US, Source};
 
 use self::loaded::LoadedRows;
 pub use self::many::{ManySeries, Reach};
@@ -20,10 +19,6 @@ use crate::covers;
 use crate::row::{Event, Row, Series, Value, WithdrawnReadings};
 use crate::segment_store::{HistoryError, SegmentStore};
 use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarised, Summarizer};
-
-/// How far before or after a span a search looks for the neighbouring readings. It is long enough for a meter that
-/// reports monthly.
-const NEIGHBOUR_DISTANCE_MAX_US: i64 = 35 * DAY_US;
 
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {

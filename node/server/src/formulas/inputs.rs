@@ -91,6 +91,61 @@ impl FormulaSource {
         }
         Ok(all)
     }
+
+    /// Passes each page of the answers to `query` to `take`, with the index of its device and attribute in `wanted`.
+    pub(super) async fn read_inputs(
+        &self,
+        evaluation: &Evaluation,
+        wanted: &[(DeviceIndex, &str)],
+        query: HistoryQuery,
+        mut take: impl FnMut(usize, SeriesHistory) -> ControlFlow<()>,
+    ) -> Result<ControlFlow<()>, Status> {
+        if wanted.is_empty() {
+            return Ok(ControlFlow::Continue(()));
+        }
+        let Self { city, history } = self;
+        let life = |device: DeviceIndex| -> &DeviceLife { &evaluation.directory().device(device).life };
+        let names = wanted.iter().flat_map(|(device, _)| &life(*device).names).map(|period| period.name.clone());
+        let bearers = city.bearers_of_changed_names(names.collect::<BTreeSet<_>>(), None, own_context()).await;
+        let bearers = bearers.map_err(|failure| status::of_failure(&failure))?;
+        let mut by_shard = BTreeMap::<_, Vec<_>>::new();
+        for (index, (device, attribute)) in wanted.iter().enumerate() {
+            let past = if is_kept_series(attribute) {
+                Past::of(
+                    &DeviceLife { id: KeptHours::row_id(life(*device).id), ..life(*device).clone() },
+                    &BTreeMap::new(),
+                )
+            } else {
+                Past::of(life(*device), &bearers)
+            };
+            let past = past.of_attribute(attribute);
+            let district = district_of_short(&past.last().device);
+            let shard = match city.shard_of(district) {
+                Some(shard) => shard,
+                None => route::shard_of(city, district).await?,
+            };
+            by_shard.entry(shard).or_default().push((past, index));
+        }
+        for (shard, mut pasts) in by_shard {
+            pasts.sort_by(|(one, _), (other, _)| one.last().cmp(other.last()));
+            let mut pages =
+                history.read_series(city, shard, query.clone(), pasts.iter().map(|(past, _)| past.clone()).collect());
+            for (past, index) in pasts {
+                let mut next = pages.try_next().await?;
+                while let Some(page) = next.take() {
+                    let next_time = page.history.next_time;
+                    if take(index, page).is_break() {
+                        return Ok(ControlFlow::Break(()));
+                    }
+                    if let Some(from_us) = next_time.map(microseconds) {
+                        let query = HistoryQuery { from_us, with_previous: false, ..query.clone() };
+                        next = history.read_series(city, shard, query, vec![past.clone()]).try_next().await?;
+                    }
+                }
+            }
+        }
+        Ok(ControlFlow::Continue(()))
+    }
 }
 
 impl Slices<'_> {
@@ -184,7 +239,8 @@ impl Slices<'_> {
                 count += series[index].len() - known;
                 if count > samples_max { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
             };
-            let read = self.read(&wanted, HistoryQuery { is_packed: true, ..query }, take).await?;
+            let query = HistoryQuery { is_packed: true, is_linearizable: self.is_linearizable, ..query };
+            let read = self.source.read_inputs(self.evaluation, &wanted, query, take).await?;
             self.remarks = remarks;
             if read.is_break() {
                 return Ok(read);
@@ -196,7 +252,11 @@ impl Slices<'_> {
 
     async fn fill_kept(&mut self, inputs: &mut Inputs) -> Result<(), Status> {
         let Inputs { kept, expired_until_us, span, .. } = inputs;
-        let query = HistoryQuery { with_previous: false, ..raw_query(&KeptHours::rows_for(span)) };
+        let query = HistoryQuery {
+            with_previous: false,
+            is_linearizable: self.is_linearizable,
+            ..raw_query(&KeptHours::rows_for(span))
+        };
         let (wanted, mut kept): (Vec<_>, Vec<_>) =
             kept.iter_mut().map(|((device, series), kept)| ((*device, series.as_str()), kept)).unzip();
         let mut remarks = std::mem::take(&mut self.remarks);
@@ -214,64 +274,9 @@ impl Slices<'_> {
             );
             ControlFlow::Continue(())
         };
-        _ = self.read(&wanted, query, take).await?;
+        _ = self.source.read_inputs(self.evaluation, &wanted, query, take).await?;
         self.remarks = remarks;
         Ok(())
-    }
-
-    /// Passes each page of the answers to `query` to `take`, with the index of its device and attribute in `wanted`.
-    async fn read(
-        &self,
-        wanted: &[(DeviceIndex, &str)],
-        query: HistoryQuery,
-        mut take: impl FnMut(usize, SeriesHistory) -> ControlFlow<()>,
-    ) -> Result<ControlFlow<()>, Status> {
-        if wanted.is_empty() {
-            return Ok(ControlFlow::Continue(()));
-        }
-        let FormulaSource { city, history } = self.source;
-        let query = HistoryQuery { is_linearizable: self.is_linearizable, ..query };
-        let life = |device: DeviceIndex| -> &DeviceLife { &self.evaluation.directory().device(device).life };
-        let names = wanted.iter().flat_map(|(device, _)| &life(*device).names).map(|period| period.name.clone());
-        let bearers = city.bearers_of_changed_names(names.collect::<BTreeSet<_>>(), None, own_context()).await;
-        let bearers = bearers.map_err(|failure| status::of_failure(&failure))?;
-        let mut by_shard = BTreeMap::<_, Vec<_>>::new();
-        for (index, (device, attribute)) in wanted.iter().enumerate() {
-            let past = if is_kept_series(attribute) {
-                Past::of(
-                    &DeviceLife { id: KeptHours::row_id(life(*device).id), ..life(*device).clone() },
-                    &BTreeMap::new(),
-                )
-            } else {
-                Past::of(life(*device), &bearers)
-            };
-            let past = past.of_attribute(attribute);
-            let district = district_of_short(&past.last().device);
-            let shard = match city.shard_of(district) {
-                Some(shard) => shard,
-                None => route::shard_of(city, district).await?,
-            };
-            by_shard.entry(shard).or_default().push((past, index));
-        }
-        for (shard, mut pasts) in by_shard {
-            pasts.sort_by(|(one, _), (other, _)| one.last().cmp(other.last()));
-            let mut pages =
-                history.read_series(city, shard, query.clone(), pasts.iter().map(|(past, _)| past.clone()).collect());
-            for (past, index) in pasts {
-                let mut next = pages.try_next().await?;
-                while let Some(page) = next.take() {
-                    let next_time = page.history.next_time;
-                    if take(index, page).is_break() {
-                        return Ok(ControlFlow::Break(()));
-                    }
-                    if let Some(from_us) = next_time.map(microseconds) {
-                        let query = HistoryQuery { from_us, with_previous: false, ..query.clone() };
-                        next = history.read_series(city, shard, query, vec![past.clone()]).try_next().await?;
-                    }
-                }
-            }
-        }
-        Ok(ControlFlow::Continue(()))
     }
 }
 

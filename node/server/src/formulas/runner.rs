@@ -1,5 +1,6 @@
 //! Runs the [`Follower`] of one formula: follows the feeds of all shards, and stores the results that have changed.
 
+mod neighbours;
 mod summaries;
 mod trust;
 
@@ -173,7 +174,9 @@ impl Runner<'_> {
             self.follower.distrust(distrusted);
         }
         let mut outbox = Outbox::default();
-        let mut jobs = self.follower.take_jobs(now_us);
+        let mut counters = self.follower.changed_counters();
+        outcome = self.find_neighbours(&mut counters, now_us).await.and(outcome);
+        let mut jobs = self.follower.take_jobs(&counters, now_us);
         if let Err(error) = self.keep_summaries(&jobs, now_us).await {
             jobs.extract_if(.., |job| job.keeps_from_us.is_some()).for_each(|job| self.follower.postpone(&job));
             outcome = Err(error);

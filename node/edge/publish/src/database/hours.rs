@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use kvarter_api::v1::{HistoryPeriod, HistoryPoint, ReadHistoryRequest, TwinHistory};
+use kvarter_conventions::counter;
 use kvarter_kit::time;
 use kvarter_model::Summary;
 use serde::Serialize;
@@ -25,10 +26,10 @@ use crate::selection::PublishedKind;
 use crate::source::CLOCK_MARGIN;
 
 /// History looks this far for the reading before and after an hour.
-const NEIGHBOUR_MAX: SignedDuration = SignedDuration::from_hours(35 * 24);
+const NEIGHBOUR_MAX: SignedDuration = SignedDuration::from_micros(counter::NEIGHBOUR_DISTANCE_MAX_US);
 /// A count bears on whether the changes of the day before it and of the next days were use.
-const COUNTER_BEFORE: SignedDuration = SignedDuration::from_hours(24);
-const COUNTER_AFTER: SignedDuration = SignedDuration::from_micros(kvarter_conventions::counter::MEMORY_US);
+const COUNTER_BEFORE: SignedDuration = SignedDuration::from_micros(counter::HINDSIGHT_US);
+const COUNTER_AFTER: SignedDuration = SignedDuration::from_micros(counter::MEMORY_US);
 /// One call covers at most 100,000 hours.
 const AGE_MAX: SignedDuration = SignedDuration::from_hours(99_000);
 /// An hour is read for the last time this long after its end, since the node's clock may be behind.
@@ -160,7 +161,7 @@ pub(super) async fn copy(
             let span = &batch.devices[&series.0].span;
             let withdrawn = withdrawn(extent, span, batch.cause);
             deletions.extend(withdrawn.iter().map(|span| SeriesSpan::new(*series, span)));
-            // The deleted hours beside the span may have values, and the answer for a formula has no neighbours.
+            // Every deleted hour is read again, since those beside the span may still have values.
             let borders = withdrawn.into_iter().flat_map(|wider| [wider.start, span.start, span.end, wider.end]);
             let borders = borders.filter(|time| (repair.now - AGE_MAX..repair.now + CLOCK_MARGIN).contains(time));
             let times =

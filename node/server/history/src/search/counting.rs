@@ -3,10 +3,10 @@
 
 use std::ops::Range;
 
-use kvarter_conventions::counter::{MEMORY_US, Source};
+use kvarter_conventions::counter::{MEMORY_US, NEIGHBOUR_DISTANCE_MAX_US, Source};
 use kvarter_conventions::time::{DAY_US, HOUR_US};
 
-use super::{NEIGHBOUR_DISTANCE_MAX_US, Search, SearchError};
+use super::{Search, SearchError};
 use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Query, Tally};
 

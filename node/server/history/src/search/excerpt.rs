@@ -5,11 +5,11 @@
 
 use std::ops::Range;
 
-use kvarter_conventions::counter::{LOOKAHEAD, MEMORY_US};
+use kvarter_conventions::counter::{LOOKAHEAD, MEMORY_US, NEIGHBOUR_DISTANCE_MAX_US};
 
 use super::counting::TYPICAL_PAUSE_US;
 use super::loaded::LoadedRows;
-use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError};
+use super::{Rows, Search, SearchError};
 use crate::covers;
 use crate::row::{Event, Row};
 use crate::summary::{Aggregation, Found, Query};

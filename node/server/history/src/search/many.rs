@@ -8,13 +8,13 @@ mod block;
 
 use std::ops::Range;
 
-use kvarter_conventions::counter::MEMORY_US;
+use kvarter_conventions::counter::{MEMORY_US, NEIGHBOUR_DISTANCE_MAX_US};
 
 use self::block::Block;
 use super::counting::TYPICAL_PAUSE_US;
 use super::loaded::LoadedRows;
 use super::stored::PAGE_BYTES_MAX;
-use super::{NEIGHBOUR_DISTANCE_MAX_US, Rows, Search, SearchError, around};
+use super::{Rows, Search, SearchError, around};
 use crate::covers::SPAN_MAX_US;
 use crate::row::{Row, Series, WithdrawnReadings};
 use crate::segment_store::SegmentStore;
