@@ -9,9 +9,9 @@ use std::time::Duration;
 use axum::body::Body;
 use axum::response::Response;
 use bytes::Bytes;
-use futures::channel::{mpsc, oneshot};
-use futures::future::LocalBoxFuture;
-use futures::{FutureExt as _, SinkExt as _, StreamExt as _, stream};
+use futures::channel::mpsc;
+use futures::future::{BoxFuture, LocalBoxFuture};
+use futures::{SinkExt as _, StreamExt as _, stream};
 use http::header::CONTENT_LENGTH;
 use http::{HeaderValue, StatusCode, Uri};
 use parking_lot::Mutex;
@@ -49,6 +49,8 @@ pub(crate) struct ExportFiles {
     retention_tasks: Mutex<JoinSet<()>>,
 }
 
+type Parts = mpsc::Receiver<Vec<u8>>;
+
 /// The requester's permit, and the node's.
 type Turn = [OwnedSemaphorePermit; 2];
 
@@ -73,23 +75,13 @@ impl ExportFiles {
         if address.path().ends_with(".parquet") {
             return self.stream(address, api, turn, give_up).await;
         }
-        let cancelled = CancellationToken::new();
-        let _cancel_when_dropped = cancelled.clone().drop_guard();
         let media_type = if address.path().ends_with(".json") { JSON_ANSWER } else { "text/csv; charset=utf-8" };
-        let write = self.write;
-        let writing = spawn_blocking(move || {
-            let (parts_tx, parts_rx) = mpsc::channel(0);
-            let writing = futures::future::join(write(address, api, parts_tx), parts_rx.concat());
-            let (written, content) = Handle::current().block_on(cancelled.run_until_cancelled(writing))?;
-            Some(written.map(|()| WholeFile { content, _turn: turn }))
-        });
-        let file = match timeout_at(give_up, writing).await {
-            Ok(Ok(Some(file))) => file,
-            Ok(Ok(None) | Err(_)) => Err(not_made()),
-            Err(_elapsed) => Err(Status::failed_precondition(format!(
+        let collect = async move |parts: Parts| Ok(WholeFile { content: parts.concat().await, _turn: turn });
+        let file = timeout_at(give_up, self.write_on_thread(address, api, collect)).await.map_err(|_elapsed| {
+            Status::failed_precondition(format!(
                 "this takes longer than {TIME_MAX:?}: ask for fewer twins or attributes, or use the command line"
-            ))),
-        }?;
+            ))
+        })??;
         let length = HeaderValue::from(file.content.len());
         let mut response = crate::answer(StatusCode::OK, media_type, self.body_of(file));
         response.headers_mut().insert(CONTENT_LENGTH, length);
@@ -98,38 +90,47 @@ impl ExportFiles {
 
     /// Answers with the first part of the file, or at `give_up`. A later failure breaks the connection.
     async fn stream(&self, address: Uri, api: Routes, turn: Turn, give_up: Instant) -> Result<Response, HttpError> {
-        let cancelled = CancellationToken::new();
-        let cancel_when_dropped = cancelled.clone().drop_guard();
         let (mut body_tx, mut body_rx) = mpsc::channel::<Vec<u8>>(0);
-        let (outcome_tx, outcome_rx) = oneshot::channel();
-        let write = self.write;
-        // The thread ends when the body is dropped, or has stalled.
-        drop(spawn_blocking(move || {
+        let forward = async move |mut parts: Parts| {
             let _turn = turn;
-            let (parts_tx, mut parts_rx) = mpsc::channel(0);
-            let forwarding = async {
-                while let Some(part) = parts_rx.next().await {
-                    let Ok(Ok(())) = timeout(SEND_TIME_MAX, body_tx.send(part)).await else {
-                        return Err(Status::cancelled("the download has stalled"));
-                    };
-                }
-                Ok(())
-            };
-            let writing = futures::future::try_join(write(address, api, parts_tx), forwarding);
-            drop(outcome_tx.send(Handle::current().block_on(cancelled.run_until_cancelled(writing))));
-        }));
-        let failure = outcome_rx.map(|outcome| outcome.ok().flatten().map_or_else(|| Some(not_made()), Result::err));
+            while let Some(part) = parts.next().await {
+                let Ok(Ok(())) = timeout(SEND_TIME_MAX, body_tx.send(part)).await else {
+                    return Err(Status::cancelled("the download has stalled"));
+                };
+            }
+            Ok(())
+        };
+        let written = self.write_on_thread(address, api, forward);
         let first = match timeout_at(give_up, body_rx.next()).await {
-            Ok(None) => return Err(failure.await.unwrap_or_else(not_made).into()),
+            Ok(None) => return Err(written.await.err().unwrap_or_else(not_made).into()),
             Ok(first) => first,
             Err(_elapsed) => None,
         };
-        let end = stream::once(failure).filter_map(move |failure| {
-            let _owned = &cancel_when_dropped;
-            std::future::ready(failure.map(Err))
-        });
-        let body = stream::iter(first).chain(body_rx).map(Ok::<_, Status>).chain(end);
+        let failure = stream::once(written).filter_map(|written| std::future::ready(written.err().map(Err)));
+        let body = stream::iter(first).chain(body_rx).map(Ok::<_, Status>).chain(failure);
         Ok(crate::answer(StatusCode::OK, PARQUET, Body::from_stream(body)))
+    }
+
+    /// Starts a thread that writes the file and gives its parts to `take`. Dropping the returned future ends that thread.
+    fn write_on_thread<T: Send + 'static>(
+        &self,
+        address: Uri,
+        api: Routes,
+        take: impl AsyncFnOnce(Parts) -> Result<T, Status> + Send + 'static,
+    ) -> BoxFuture<'static, Result<T, Status>> {
+        let cancelled = CancellationToken::new();
+        let cancel_when_dropped = cancelled.clone().drop_guard();
+        let write = self.write;
+        let thread = spawn_blocking(move || {
+            let (parts_tx, parts_rx) = mpsc::channel(0);
+            let writing = futures::future::try_join(write(address, api, parts_tx), take(parts_rx));
+            Handle::current().block_on(cancelled.run_until_cancelled(writing))
+        });
+        Box::pin(async move {
+            let _cancel_when_dropped = cancel_when_dropped;
+            let ((), taken) = thread.await.ok().flatten().ok_or_else(not_made)??;
+            Ok(taken)
+        })
     }
 
     /// The body does not own the file, since nothing polls the body of a stalled download.
