@@ -24,7 +24,7 @@ pub(crate) enum ColumnType {
     Boolean,
 }
 
-/// A cell that does not fit its column is stored as null.
+/// A cell must have the type of its column. `None` is null.
 #[derive(Clone, Copy)]
 pub(crate) enum Cell<'a> {
     Text(Option<&'a str>),
@@ -151,7 +151,11 @@ impl Column {
             (Values::Numbers(numbers), Cell::Number(Some(number))) => numbers.push(number),
             (Values::Integers(integers), Cell::Integer(Some(integer))) => integers.push(integer),
             (Values::Booleans(booleans), Cell::Boolean(Some(boolean))) => booleans.push(boolean),
-            _ => return self.presence.push(0),
+            (Values::Texts(_), Cell::Text(None))
+            | (Values::Numbers(_), Cell::Number(None))
+            | (Values::Integers(_), Cell::Integer(None))
+            | (Values::Booleans(_), Cell::Boolean(None)) => return self.presence.push(0),
+            _ => unreachable!("a cell has the type of its column"),
         }
         self.presence.push(1);
     }
