@@ -19,8 +19,8 @@ const NOBODY: u32 = 65_534;
 /// Each server has a loopback address of its own, so all can have this port.
 const PORT: &str = "15432";
 
-/// It has the database `town`, which the user `kvarter` owns. Its socket trusts everybody, whereas TCP needs TLS and that
-/// user's password. Dropping it stops the server.
+/// A server with the database `town`, which the user `kvarter` owns. Its socket trusts everybody, whereas TCP needs TLS and
+/// that user's password. Dropping this value stops the server.
 pub struct Postgres {
     folder: TempDir,
     host: Ipv4Addr,
@@ -110,7 +110,7 @@ impl Postgres {
         psql.arg("--host").arg(self.folder.path()).args([database, user]);
         let mut psql =
             psql.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().expect("psql starts");
-        // It ends early if it cannot connect, and then says why.
+        // `psql` ends early if it cannot connect, and then says why.
         drop(psql.stdin.take().expect("it is piped").write_all(statements.as_bytes()));
         let output = psql.wait_with_output().expect("psql ends");
         let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).trim_end().to_owned();
@@ -145,7 +145,7 @@ impl Postgres {
 
 impl Drop for Postgres {
     fn drop(&mut self) {
-        // It may have crashed already.
+        // The test may have crashed the server already.
         drop(self.command("pg_ctl").args(["stop", "--pgdata=data", "--mode=immediate"]).output());
     }
 }

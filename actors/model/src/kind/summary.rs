@@ -45,7 +45,7 @@ impl Summary {
         }
     }
 
-    /// Those of a period's mean, minimum and maximum that tell something of such an attribute.
+    /// Returns a period's mean, minimum and maximum, without those that have no meaning for such an attribute.
     pub fn statistics(self, [mean, minimum, maximum]: [f64; 3]) -> [Option<f64>; 3] {
         match self {
             Self::Mean | Self::Decibel => [mean, minimum, maximum].map(Some),

@@ -8,7 +8,7 @@ use super::pending::{self, ALL_TIME, PendingSpan, SpanCause};
 use super::rows::{DeviceKey, json};
 use crate::selection::PublishedKind;
 
-/// It deletes each period that overlaps the span. None is longer than 25 hours.
+/// This also deletes each period that overlaps the span. None is longer than 25 hours.
 const DELETE: &str = "
     WITH erased AS (
         SELECT device AS key, number, begin_time AS first, end_time AS after

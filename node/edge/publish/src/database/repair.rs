@@ -89,7 +89,7 @@ struct Deletion {
     complete_from: Timestamp,
 }
 
-/// It is written in the order of its fields.
+/// Rows that are written together, in the order of these fields.
 #[derive(Default)]
 struct Chunk {
     erasures: Vec<ErasedValues>,
