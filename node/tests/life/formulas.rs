@@ -1,6 +1,7 @@
 //! What remains of the results of formulas, in history and at a target, when their inputs or the formulas themselves go.
 #![expect(clippy::unwrap_used, reason = "a test fails by panicking")]
 
+use std::rc::Rc;
 use std::time::Duration;
 
 use kvarter_api::DeviceName;
@@ -10,6 +11,7 @@ use tokio::time::sleep;
 
 use crate::scene::{BIN, LAMP, SETTLING, Scene, hour, level, reading, run, used};
 use crate::target::Target;
+use crate::town::Town;
 
 const ZONE: &str = "north/zone";
 const LIGHT: &str = "sum(use(lifetimePowerConsumption) of luminaire)";
@@ -165,7 +167,8 @@ async fn a_target_loses_the_results_of_erased_inputs_also_for_a_retired_total_an
 #[tokio::test(start_paused = true)]
 async fn a_late_count_changes_the_results_at_a_target_throughout_the_gap_that_it_falls_into() {
     run(async {
-        let scene = Scene::start(1).await;
+        let town = Box::pin(Town::with_history_days(1, 1, hour(20), 10)).await.unwrap();
+        let scene = Scene { town, target: Rc::default() };
         scene.register("north/a", LAMP.0, &[]).await;
         scene.put_total("light", "use(north/a.lifetimePowerConsumption)").await;
         let _publisher = scene.publish(FeedFilter::default()).await;

@@ -42,8 +42,9 @@ struct Machine {
     node: Option<TestNode>,
 }
 
-/// Readings expire after one day, and summaries by hour after two.
-fn settings(id: u64, nodes: u64) -> String {
+/// Readings expire after `days`, and summaries by hour a day later.
+fn settings(id: u64, nodes: u64, days: u32) -> String {
+    let hourly_days = days + 1;
     let initial: Vec<_> =
         (1..=nodes).map(|id| format!("{{ id = {id}, peer_address = 'localhost:741{id}' }}")).collect();
     let initial = initial.join(", ");
@@ -57,7 +58,7 @@ fn settings(id: u64, nodes: u64) -> String {
         access.grants = ['admin=client:admin']
         disk.ballast_bytes = 0
         city.time_zone = '{TIME_ZONE}'
-        history = {{ days = 1, hourly_days = 2 }}
+        history = {{ days = {days}, hourly_days = {hourly_days} }}
         telemetry.log_filter = 'off'
         [cluster]
         shards = {SHARDS}
@@ -71,6 +72,10 @@ fn settings(id: u64, nodes: u64) -> String {
 
 impl Town {
     pub(crate) async fn start(seed: u64, nodes: u64, now: Timestamp) -> anyhow::Result<Self> {
+        Self::with_history_days(seed, nodes, now, 1).await
+    }
+
+    pub(crate) async fn with_history_days(seed: u64, nodes: u64, now: Timestamp, days: u32) -> anyhow::Result<Self> {
         let network = MemoryNetwork::new(Duration::ZERO);
         let authority = Authority::new();
         let mut machines = Vec::new();
@@ -81,7 +86,7 @@ impl Town {
             let Identity { ca_pem, certificate_pem, key_pem } = authority.issue(&format!("node:{id}"), &["localhost"]);
             machines.push(Machine {
                 host,
-                config: Config::from_text(&settings(id, nodes), "test", std::iter::empty())?,
+                config: Config::from_text(&settings(id, nodes, days), "test", std::iter::empty())?,
                 identity: TlsIdentity { ca_pem, certificate_pem, key_pem },
                 dir: tempfile::tempdir()?,
                 node: None,
