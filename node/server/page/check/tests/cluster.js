@@ -63,7 +63,7 @@ export class Cluster {
     this.process = process;
   }
 
-  /** Returns at once. @param {Record<string, string>} [settings] Variables for the nodes. */
+  /** Returns at once. @param {NodeJS.ProcessEnv} [settings] Variables for the nodes. */
   static async launch(settings = {}, nodeCount = 3) {
     if (!program) throw new Error("KVARTER has to name the program under test, such as target/debug/kvarter");
     const directory = await mkdtemp(join(tmpdir(), "kvarter-page-"));

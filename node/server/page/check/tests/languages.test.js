@@ -119,7 +119,8 @@ test("every text of the page is in the catalogues, and a town adds a language wi
   const directory = pseudoLanguages();
   await writeFile(join(directory, "en-XA/town.ftl"), "# The browser then has Greek names for days and months.\nformat-locale = el\n");
   context.after(stop);
-  await start(1, { KVARTER_LANGUAGES: directory, KVARTER_NODE__CITY__TIME_ZONE: "UTC" });
+  // This test visits every view, so it loads the files as the program includes them.
+  await start(1, { KVARTER_NODE__PAGE__FILES: undefined, KVARTER_LANGUAGES: directory, KVARTER_NODE__CITY__TIME_ZONE: "UTC" });
   await fill();
   const page = await openPage(browser, cluster, "/", { problems, locale: "en-XA", timezoneId: "UTC" });
   const untranslated = await watchUntranslated(page);
