@@ -2,7 +2,7 @@
 //!
 //! 1. It passes on the entries of all shards ([`Follower::on_entry`]).
 //! 2. It reads the twins that have changed in other ways than by a reading ([`Follower::outdated_names`]).
-//! 3. It finds the readings around the counts that have changed ([`Follower::changed_counters`]).
+//! 3. It asks history how far the changes of counters reach ([`Follower::changed_counters`]).
 //! 4. It takes the [`Job`]s, keeps the summaries of a released total, and completes each job with what history has.
 //! 5. It sends the [`Outbox`] to the shards.
 //!
@@ -11,8 +11,8 @@
 mod changes;
 mod dependents;
 mod jobs;
-mod neighbours;
 mod outbox;
+mod reach;
 mod waiting;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -22,8 +22,8 @@ use kvarter_conventions::time::EARLIEST_US;
 
 use self::changes::Change;
 pub use self::jobs::Job;
-pub use self::neighbours::{ChangedCounters, Neighbours};
 pub use self::outbox::{Outbox, Parcel};
+pub use self::reach::{ChangedCounters, CounterChange, RevisedUse};
 use crate::device::TwinAddress;
 use crate::directory::{DeviceIndex, Directory};
 use crate::evaluation::{CommonTotals, Evaluation};

@@ -24,7 +24,7 @@ mod tests;
 pub use device::{Device, TwinAddress};
 pub use directory::{DeviceIndex, Directory};
 pub use evaluation::{Evaluation, Inputs, Need};
-pub use follower::{ChangedCounters, Follower, Job, Neighbours, Outbox, Parcel, PastChange};
+pub use follower::{ChangedCounters, CounterChange, Follower, Job, Outbox, Parcel, PastChange, RevisedUse};
 pub use kept::KeptHours;
 pub use sample::{ResultQuality, Sample};
 pub use series::{Hours, Series};

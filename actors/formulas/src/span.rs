@@ -17,7 +17,8 @@ impl TimeSpan {
     }
 
     /// The shortest span that includes both.
-    pub(crate) fn joined(self, other: Self) -> Self {
+    #[must_use]
+    pub fn joined(self, other: Self) -> Self {
         Self { first_us: self.first_us.min(other.first_us), last_us: self.last_us.max(other.last_us) }
     }
 

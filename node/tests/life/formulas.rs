@@ -4,11 +4,16 @@
 use std::rc::Rc;
 use std::time::Duration;
 
+use jiff::{SignedDuration, Timestamp};
 use kvarter_api::DeviceName;
-use kvarter_api::v1::{EraseReadingsRequest, FeedFilter, Formula, GetTwinHistoryRequest, ImportedReading, TwinHistory};
+use kvarter_api::v1::{
+    EraseReadingsRequest, FeedFilter, Formula, GetTwinHistoryRequest, ImportedReading, Reading, TwinHistory, reading,
+};
 use kvarter_kit::time;
+use tokio::task::JoinSet;
 use tokio::time::sleep;
 
+use crate::gateway::Gateway;
 use crate::scene::{BIN, LAMP, SETTLING, Scene, hour, level, reading, run, used};
 use crate::target::Target;
 use crate::town::Town;
@@ -78,7 +83,7 @@ async fn a_released_total_follows_corrections_and_outlives_erased_and_expired_in
             scene.register(name, kind, &[]).await;
         }
         let half_past = ImportedReading {
-            observe_time: Some(time::to_message(hour(0) + jiff::SignedDuration::from_mins(30))),
+            observe_time: Some(time::to_message(hour(0) + SignedDuration::from_mins(30))),
             ..level("north/bin", 0, 0.4)
         };
         let readings = [
@@ -127,7 +132,7 @@ async fn a_released_total_follows_corrections_and_outlives_erased_and_expired_in
         let whole_past = GetTwinHistoryRequest {
             name: DeviceName::in_full("quay/zone"),
             attribute: "light".to_owned(),
-            begin_time: Some(time::to_message(jiff::Timestamp::UNIX_EPOCH)),
+            begin_time: Some(time::to_message(Timestamp::UNIX_EPOCH)),
             raw: true,
             ..GetTwinHistoryRequest::default()
         };
@@ -164,25 +169,68 @@ async fn a_target_loses_the_results_of_erased_inputs_also_for_a_retired_total_an
     .await;
 }
 
+/// A town with ten days of history, whose publisher sends the use of `north/a` as the formula `light`.
+async fn with_published_use() -> (Scene, JoinSet<()>) {
+    let town = Box::pin(Town::with_history_days(1, 1, hour(20), 10)).await.unwrap();
+    let scene = Scene { town, target: Rc::default() };
+    scene.register("north/a", LAMP.0, &[]).await;
+    scene.put_total("light", "use(north/a.lifetimePowerConsumption)").await;
+    let publisher = scene.publish(FeedFilter::default()).await;
+    (scene, publisher)
+}
+
+/// The time so many hours before the town's day began.
+fn time_ago(hours: u8) -> Timestamp {
+    hour(0) - SignedDuration::from_hours(hours.into())
+}
+
+fn count(hours_ago: u8, value: f64) -> ImportedReading {
+    let observe_time = Some(time::to_message(time_ago(hours_ago)));
+    ImportedReading { observe_time, ..reading("north/a", LAMP.1, 0, value) }
+}
+
+fn rounded_light(target: &Target) -> Vec<f64> {
+    light(target).into_iter().map(f64::round).collect()
+}
+
 #[tokio::test(start_paused = true)]
 async fn a_late_count_changes_the_results_at_a_target_throughout_the_gap_that_it_falls_into() {
     run(async {
-        let town = Box::pin(Town::with_history_days(1, 1, hour(20), 10)).await.unwrap();
-        let scene = Scene { town, target: Rc::default() };
-        scene.register("north/a", LAMP.0, &[]).await;
-        scene.put_total("light", "use(north/a.lifetimePowerConsumption)").await;
-        let _publisher = scene.publish(FeedFilter::default()).await;
-        let count = |hours_ago: i64, value: f64| ImportedReading {
-            observe_time: Some(time::to_message(hour(0) - jiff::SignedDuration::from_hours(hours_ago))),
-            ..reading("north/a", LAMP.1, 0, value)
-        };
-        let rounded = |target: &Target| light(target).into_iter().map(f64::round).collect();
-        scene.deliver("first", vec![count(72, 100.0), count(0, 244.0)]).await;
-        scene.expect(rounded, &[2.0; 72]).await;
-        scene.deliver("late", vec![count(36, 136.0)]).await;
-        scene.expect(rounded, &[[1.0; 36], [3.0; 36]].concat()).await;
+        let (scene, _publisher) = with_published_use().await;
+        scene.deliver("first", vec![count(120, 100.0), count(0, 340.0)]).await;
+        scene.expect(rounded_light, &[2.0; 120]).await;
+        scene.deliver("late", vec![count(60, 160.0)]).await;
+        scene.expect(rounded_light, &[[1.0; 60], [3.0; 60]].concat()).await;
         scene.undo("late").await;
-        scene.expect(rounded, &[2.0; 72]).await;
+        scene.expect(rounded_light, &[2.0; 120]).await;
+        scene
+    })
+    .await;
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_counter_that_catches_up_changes_the_results_at_a_target_throughout_its_standstill() {
+    run(async {
+        let (scene, _publisher) = with_published_use().await;
+        // The counter rises by 5 in each hour, but shows nothing of that from 70 to 7 hours ago.
+        let true_value = |hours_ago: u8| 2_000.0 - 5.0 * f64::from(hours_ago);
+        let true_count = |hours_ago: u8| count(hours_ago, true_value(hours_ago));
+        let stuck = (7..70).rev().map(|hours_ago| count(hours_ago, 1_650.0));
+        scene.deliver("stuck", (70..=200).rev().map(true_count).chain(stuck).collect()).await;
+        let total = |target: &Target| vec![light(target).into_iter().sum::<f64>().round()];
+        scene.expect(total, &[650.0]).await;
+        let kinds = scene.town.client().kinds().await.unwrap();
+        let mut attributes = kinds.iter().filter(|kind| kind.name == LAMP.0).flat_map(|kind| &kind.attributes);
+        let attribute = attributes.find(|it| it.name == LAMP.1).unwrap().number;
+        let mut gateway =
+            Gateway::connect(scene.town.api(), &DeviceName::from_short("north/a").unwrap()).await.unwrap();
+        for hours_ago in (0..7).rev() {
+            let observed_us = time_ago(hours_ago).as_microsecond();
+            let value = Some(reading::Value::Number(true_value(hours_ago)));
+            gateway.report(vec![Reading { alias: 0, attribute, observed_us, value }]).await.unwrap();
+            sleep(SETTLING).await;
+        }
+        scene.expect(rounded_light, &[5.0; 200]).await;
         scene
     })
     .await;

@@ -11,7 +11,7 @@ impl Follower {
     pub(super) fn spread(&mut self, changed: &[(DeviceIndex, Change)], counters: &ChangedCounters) {
         let mut common = None;
         for (device, change) in changed {
-            let change = &self.with_neighbours(*device, *change, counters);
+            let change = &self.with_reach(*device, *change, counters);
             if self.evaluation.directory.device(*device).life.kind == self.evaluation.formula().document.kind {
                 self.make_due(*device, *change);
             }

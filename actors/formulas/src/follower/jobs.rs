@@ -6,7 +6,7 @@ use kvarter_actors::message::{self, HistoryChangeCause};
 use kvarter_conventions::time::{DAY_US, EARLIEST_US, HOUR_US, MINUTE_US, to_micros};
 
 use super::changes::Change;
-use super::{Due, Follower, Outbox};
+use super::{Due, Follower, Outbox, RevisedUse};
 use crate::directory::DeviceIndex;
 use crate::evaluation::pending_after_us;
 use crate::sample::{ResultQuality, Sample};
@@ -55,8 +55,10 @@ impl Follower {
         Some(Job { subject, span, keeps_from_us, change })
     }
 
-    /// Puts the result of `job` into `outbox`, unless its twin has it. `past` has the results of the job's span.
-    pub fn complete(&mut self, job: &Job, past: &[Sample], now_us: i64, outbox: &mut Outbox) {
+    /// Puts the result of `job` into `outbox`, unless its twin has it. `past` has the results of the job's span, and
+    /// `revised` is what history has said of their inputs.
+    pub fn complete(&mut self, job: &Job, past: &[Sample], revised: &RevisedUse, now_us: i64, outbox: &mut Outbox) {
+        let revision = self.revision(job, revised);
         let evaluation = &self.evaluation;
         let formula = evaluation.formula();
         let stored = evaluation.directory.device(job.subject).value(formula.attribute.number);
@@ -113,6 +115,9 @@ impl Follower {
         self.kept_until_us.extend(job.keeps_from_us.map(|_| (job.subject, now_us)));
         if let Some((time_us, is_held)) = due {
             self.due.insert(job.subject, Due { time_us, is_held, has_only_readings: false, change: Change::NONE });
+        }
+        if let Some(revision) = revision {
+            self.make_due(job.subject, revision);
         }
     }
 

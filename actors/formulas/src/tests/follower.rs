@@ -1,12 +1,11 @@
 //! Tests what a follower writes into twins, and what it announces.
 
 use kvarter_actors::message::{self, HistoryChangeCause, fact::Fact};
-use kvarter_conventions::counter::{HINDSIGHT_US, MEMORY_US};
-use kvarter_conventions::time::{HOUR_US, MINUTE_US, SECOND_US};
+use kvarter_conventions::time::{MINUTE_US, SECOND_US};
 
 use super::town::{SHARD, Town, hour};
 use crate::ResultQuality::{self, Good, Uncertain};
-use crate::{ChangedCounters, Follower, Outbox, PastChange};
+use crate::{ChangedCounters, Follower, Outbox, PastChange, RevisedUse};
 
 /// A follower with the town whose history it reads.
 pub(super) struct Live {
@@ -30,15 +29,9 @@ impl Live {
         self.town.now_us = now_us;
         self.follower.on_entry(SHARD, facts);
         let mut outbox = Outbox::default();
-        let mut counters = self.follower.changed_counters();
-        for (need, neighbours) in &mut counters {
-            let name = self.follower.evaluation().directory().device(need.device).name().to_owned();
-            let readings = self.town.history.get(&(name, need.attribute.clone())).into_iter().flatten();
-            readings.for_each(|reading| neighbours.add_reading(reading.time_us));
-        }
-        for job in self.follower.take_jobs(&counters, now_us) {
+        for job in self.follower.take_jobs(&ChangedCounters::new(), now_us) {
             let past = job.span.clone().map(|span| self.town.evaluate(self.follower.evaluation(), job.subject, span));
-            self.follower.complete(&job, &past.unwrap_or_default(), now_us, &mut outbox);
+            self.follower.complete(&job, &past.unwrap_or_default(), &RevisedUse::new(), now_us, &mut outbox);
         }
         for (_, parcel) in outbox.into_parcels(|_| Some(SHARD)) {
             self.follower.on_stored(&parcel.results);
@@ -138,29 +131,6 @@ fn the_erasure_of_a_member_is_announced_for_its_sum() {
     let [announced] = &live.announced[..] else { panic!("{:?}", live.announced) };
     assert_eq!((&announced.devices[..], announced.cause), (&[0][..], cause));
     assert!(announced.first_us <= hour(1) && announced.last_us >= hour(2));
-}
-
-#[test]
-fn a_revised_count_is_announced_from_the_reading_before_it_to_the_one_after_it() {
-    let day = |number: i64| hour(24 * number);
-    let mut town = Town::new("heat_meter", "2 * use(energy)");
-    town.register("a/it", "heat_meter");
-    town.report("a/it", "energy", &[1, 30, 31, 32, 50, 99].map(|number| (day(number), 1.0)));
-    town.now_us = day(100);
-    let mut live = Live::new(town);
-    for (revised, before, after) in [(31, 30, 32), (15, 1, 30)] {
-        let changed = message::HistoryChanged {
-            devices: vec![0],
-            attributes: vec!["energy".to_owned()],
-            first_us: day(revised),
-            last_us: day(revised),
-            ..Default::default()
-        };
-        let facts = vec![message::Fact { fact: Some(Fact::HistoryChanged(changed)), ..Default::default() }];
-        live.turn(&message::Facts { facts, ..Default::default() }, day(100));
-        let announced = live.announced.pop().map(|it| (it.first_us, it.last_us));
-        assert_eq!(announced, Some((day(before) - HINDSIGHT_US, day(after) + MEMORY_US + HOUR_US)));
-    }
 }
 
 #[test]

@@ -41,5 +41,5 @@ pub use search::{ManySeries, Reach, Search, SearchError};
 pub use segment_store::{Bounds, Gap, HistoryError, Merge, MergeLimits, SegmentStore};
 pub use stated::use_extent;
 pub use summaries::{Measured, Summaries};
-pub use summary::{Aggregation, Found, Point, Query, State, Summarised};
+pub use summary::{Aggregation, Bearing, Found, Point, Query, State, Summarised};
 pub use sums::{Lasting, SUMS_DAYS, Sums};

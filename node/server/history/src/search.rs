@@ -18,7 +18,7 @@ use self::stored::StoredRows;
 use crate::covers;
 use crate::row::{Event, Row, Series, Value, WithdrawnReadings};
 use crate::segment_store::{HistoryError, SegmentStore};
-use crate::summary::{Aggregation, Found, Periods, Point, Query, Summarised, Summarizer};
+use crate::summary::{Aggregation, Bearing, Found, Periods, Point, Query, Summarised, Summarizer};
 
 #[derive(Debug, thiserror::Error)]
 pub enum SearchError {
@@ -124,6 +124,11 @@ impl<'a> Search<'a> {
     /// Summarises each period between consecutive `borders_us`, which must ascend from the start of the span to its
     /// end.
     pub fn summarize_periods(&self, query: Query, borders_us: &[i64]) -> Result<Found, SearchError> {
+        Ok(self.periods_with_bearing(query, borders_us)?.0)
+    }
+
+    /// Like [`Self::summarize_periods`]. The bearing is empty unless the series is a counter.
+    pub fn periods_with_bearing(&self, query: Query, borders_us: &[i64]) -> Result<(Found, Bearing), SearchError> {
         let before = self.row_before(query)?;
         let after = self.reading_after(query)?;
         let mut periods = Periods::new(query, borders_us, before.clone());
@@ -132,11 +137,10 @@ impl<'a> Search<'a> {
             Ok(())
         })?;
         let mut found = periods.finish(after.as_ref())?;
-        if let Some(mut tally) = tally {
-            tally.share_out(&mut found.points);
-            tally.mark_partial(&mut found.points);
-        }
-        Ok(found)
+        let Some(mut tally) = tally else { return Ok((found, Bearing::default())) };
+        tally.share_out(&mut found.points);
+        tally.mark_partial(&mut found.points);
+        Ok((found, tally.into_bearing()))
     }
 
     /// Returns the earliest readings in `span`, as many as fit into an answer. Where old readings have been reduced to

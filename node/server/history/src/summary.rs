@@ -3,6 +3,7 @@
 //! A value holds from its reading until the next one, the retirement of the device, or the present, but no longer than
 //! its [`Validity`] allows. Uncertain values and numbers outside of the attribute's range count in no summary.
 
+mod bearing;
 mod part;
 mod periods;
 mod tally;
@@ -11,6 +12,7 @@ mod validity;
 use std::collections::{BTreeSet, VecDeque};
 use std::ops::Range;
 
+pub use bearing::Bearing;
 use kvarter_conventions::counter::Mark;
 use kvarter_conventions::{DeviceId, ErasedSpans};
 use part::{Balance, Part};

@@ -1,7 +1,7 @@
 //! Reads the history of a formula's inputs, and computes results from it in slices of time.
 
 use std::collections::{BTreeMap, BTreeSet};
-use std::ops::{ControlFlow, Range};
+use std::ops::{ControlFlow, Range, RangeInclusive};
 
 use futures::TryStreamExt as _;
 use kvarter_actors::formula::is_kept_series;
@@ -10,7 +10,9 @@ use kvarter_api::v1::TwinHistory;
 use kvarter_conventions::counter::Mark;
 use kvarter_conventions::district_of_short;
 use kvarter_conventions::time::{DAY_US, HOUR_US, SECOND_US, to_micros};
-use kvarter_formulas::{DeviceIndex, Evaluation, Hours, Inputs, KeptHours, Need, ResultQuality, Sample, Series};
+use kvarter_formulas::{
+    DeviceIndex, Evaluation, Hours, Inputs, KeptHours, Need, ResultQuality, RevisedUse, Sample, Series, TimeSpan,
+};
 use tonic::Status;
 
 use super::FormulaSource;
@@ -42,6 +44,7 @@ pub(crate) struct Slices<'a> {
     is_linearizable: bool,
     /// What the histories of the inputs say beside their points.
     pub(crate) remarks: TwinHistory,
+    revised: RevisedUse,
 }
 
 impl FormulaSource {
@@ -61,6 +64,7 @@ impl FormulaSource {
             results_max: SLICE_SAMPLES,
             is_linearizable,
             remarks: TwinHistory::default(),
+            revised: RevisedUse::new(),
         }
     }
 
@@ -75,13 +79,14 @@ impl FormulaSource {
         -i64::from(self.city.time_zone().to_offset(now).seconds()) * SECOND_US
     }
 
-    /// The results of each of `subjects` for a short `span`, without the sample from before it.
+    /// The results of each of `subjects` for a short `span`, without the sample from before it, and the use that
+    /// their readings have revised.
     pub(crate) async fn results(
         &self,
         evaluation: &Evaluation,
         subjects: &[DeviceIndex],
         span: Range<i64>,
-    ) -> Result<Vec<Series>, Status> {
+    ) -> Result<(Vec<Series>, RevisedUse), Status> {
         let mut all = vec![Series::new(); subjects.len()];
         let mut slices = self.slices(evaluation, subjects, span, true);
         while let Some((slice, results)) = slices.next().await? {
@@ -89,7 +94,7 @@ impl FormulaSource {
                 all.extend(results.into_iter().filter(|sample| slice.contains(&sample.time_us)));
             }
         }
-        Ok(all)
+        Ok((all, slices.revised))
     }
 
     /// Passes each page of the answers to `query` to `take`, with the index of its device and attribute in `wanted`.
@@ -220,6 +225,10 @@ impl Slices<'_> {
             let take = |index: usize, SeriesHistory { history: page, packed }| {
                 let known = series[index].len();
                 if is_use {
+                    if let Some((first_us, last_us)) = packed.bearing().revised_us.map(RangeInclusive::into_inner) {
+                        let span = TimeSpan { first_us, last_us };
+                        self.revised.entry(needs[index].device).and_modify(|it| *it = it.joined(span)).or_insert(span);
+                    }
                     let has_existed = page.initial.is_some();
                     series[index]
                         .extend(has_existed.then(|| Sample::without_value(hours.begin_us, ResultQuality::Missing)));

@@ -1,6 +1,6 @@
 //! Runs the [`Follower`] of one formula: follows the feeds of all shards, and stores the results that have changed.
 
-mod neighbours;
+mod reach;
 mod summaries;
 mod trust;
 
@@ -16,7 +16,7 @@ use kvarter_actors::message::{self, Failure, FailureReason};
 use kvarter_actors::{Catalog, FeedEntry, FormulaDocument};
 use kvarter_cluster::{LogIndex, ShardId};
 use kvarter_conventions::time::{DAY_US, HOUR, SECOND_US, to_micros};
-use kvarter_formulas::{Follower, Job, Outbox, Parcel, PastChange};
+use kvarter_formulas::{Follower, Job, Outbox, Parcel, PastChange, RevisedUse};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep, timeout_at};
 use tonic::Status;
@@ -175,14 +175,14 @@ impl Runner<'_> {
         }
         let mut outbox = Outbox::default();
         let mut counters = self.follower.changed_counters();
-        outcome = self.find_neighbours(&mut counters, now_us).await.and(outcome);
+        outcome = self.narrow(&mut counters, now_us).await.and(outcome);
         let mut jobs = self.follower.take_jobs(&counters, now_us);
         if let Err(error) = self.keep_summaries(&jobs, now_us).await {
             jobs.extract_if(.., |job| job.keeps_from_us.is_some()).for_each(|job| self.follower.postpone(&job));
             outcome = Err(error);
         }
         let (mut of_history, of_twins): (Vec<Job>, Vec<Job>) = jobs.into_iter().partition(|job| job.span.is_some());
-        of_twins.iter().for_each(|job| self.follower.complete(job, &[], now_us, &mut outbox));
+        of_twins.iter().for_each(|job| self.follower.complete(job, &[], &RevisedUse::new(), now_us, &mut outbox));
         // Jobs with similar spans read history together.
         let day = |job: &Job| job.span.as_ref().map(|span| (span.start / DAY_US, span.end / DAY_US));
         of_history.sort_by_key(day);
@@ -199,10 +199,10 @@ impl Runner<'_> {
         let spans = jobs.iter().filter_map(|job| job.span.clone());
         let span = spans.reduce(|all, span| all.start.min(span.start)..all.end.max(span.end)).unwrap_or_default();
         let subjects: Vec<_> = jobs.iter().map(|job| job.subject).collect();
-        let results = self.source.results(self.follower.evaluation(), &subjects, span).await?;
+        let (results, revised) = self.source.results(self.follower.evaluation(), &subjects, span).await?;
         for (job, mut results) in jobs.iter().zip(results) {
             results.retain(|sample| job.span.as_ref().is_some_and(|span| span.contains(&sample.time_us)));
-            self.follower.complete(job, &results, now_us, outbox);
+            self.follower.complete(job, &results, &revised, now_us, outbox);
         }
         Ok(())
     }

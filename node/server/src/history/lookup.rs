@@ -364,7 +364,7 @@ impl<'a> Subject<'a> {
             maximum: attribute.and_then(|attribute| attribute.maximum),
             stale_after_us,
         };
-        let mut packed = PackedPoints::default();
+        let (mut packed, mut bearing) = (PackedPoints::default(), kvarter_history::Bearing::default());
         let found = if let Some(start_us) = query.excerpt_from_us {
             let span = if is_raw { query.raw_span(&search)? } else { search.needed_span(summary)? };
             search.excerpt(span.start.max(start_us)..span.end)
@@ -378,7 +378,10 @@ impl<'a> Subject<'a> {
         } else if borders_us.is_empty() {
             search.summarize(summary)
         } else {
-            search.summarize_periods(summary, borders_us)
+            search.periods_with_bearing(summary, borders_us).map(|(found, of_counter)| {
+                bearing = of_counter;
+                found
+            })
         };
         let mut found = found?;
         found.mark_out_of_range(summary);
@@ -386,7 +389,7 @@ impl<'a> Subject<'a> {
             found.mark_erased_gaps(from_us, self.erased);
         }
         if is_packed && !is_raw {
-            packed = PackedPoints::of_periods(&std::mem::take(&mut found.points));
+            packed = PackedPoints::of_periods(&std::mem::take(&mut found.points), bearing);
         }
         Ok((found, packed))
     }

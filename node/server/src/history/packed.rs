@@ -3,10 +3,12 @@
 //! A total reads millions of readings or hours, and needs only their times, numbers and quality. In columns those take a
 //! twentieth of the memory of a [`kvarter_api::v1::HistoryPoint`], and no allocation.
 
+use std::ops::RangeInclusive;
+
 use kvarter_actors::formula::text_code;
 use kvarter_api::v1::TwinHistory;
 use kvarter_conventions::counter::Mark;
-use kvarter_history::{Point, Value};
+use kvarter_history::{Bearing, Point, Value};
 
 /// One series has at most this many packed readings in an answer, which then take less than 9 MiB.
 pub(super) const READINGS_MAX: usize = 500_000;
@@ -37,6 +39,15 @@ pub(crate) struct PackedPoints {
     /// Only for periods: a bit for each of [`Mark::ALL`].
     #[prost(uint32, repeated, tag = "5")]
     marks: Vec<u32>,
+    /// Only for periods: the parts of their [`Bearing`].
+    #[prost(sfixed64, optional, tag = "6")]
+    open_from_us: Option<i64>,
+    #[prost(sfixed64, optional, tag = "7")]
+    read_until_us: Option<i64>,
+    #[prost(sfixed64, optional, tag = "8")]
+    revised_from_us: Option<i64>,
+    #[prost(sfixed64, optional, tag = "9")]
+    revised_until_us: Option<i64>,
 }
 
 pub(crate) struct PackedReading {
@@ -55,14 +66,24 @@ pub(crate) struct PackedPeriod {
 }
 
 impl PackedPoints {
-    pub(super) fn of_periods(points: &[Point]) -> Self {
+    pub(super) fn of_periods(points: &[Point], bearing: Bearing) -> Self {
+        let (revised_from_us, revised_until_us) = bearing.revised_us.map(RangeInclusive::into_inner).unzip();
         Self {
             times_us: points.iter().map(|point| point.until_us).collect(),
             values: points.iter().map(|point| point.increase.unwrap_or(f64::NAN)).collect(),
             is_trusted: Vec::new(),
             begins_us: points.iter().map(|point| point.from_us).collect(),
             marks: points.iter().map(|point| point.marks.iter().map(|mark| bit(*mark)).sum()).collect(),
+            open_from_us: bearing.open_from_us,
+            read_until_us: bearing.read_until_us,
+            revised_from_us,
+            revised_until_us,
         }
+    }
+
+    pub(crate) fn bearing(&self) -> Bearing {
+        let revised_us = self.revised_from_us.zip(self.revised_until_us).map(|(from_us, until_us)| from_us..=until_us);
+        Bearing { open_from_us: self.open_from_us, read_until_us: self.read_until_us, revised_us }
     }
 
     /// History stores a truth as a text, so `is_boolean` has to tell them apart.

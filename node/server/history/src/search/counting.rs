@@ -218,6 +218,30 @@ mod tests {
         }
 
         #[test]
+        fn later_readings_change_earlier_use_only_where_the_bearing_says_so(
+            fault in 0..7_u8,
+            begin in 240..300_i64,
+            hours in 1..100_i64,
+            cut in 230..400_usize,
+        ) {
+            let mut all = cabinet(fault, begin, hours);
+            let mut earlier = all[..cut].to_vec();
+            let cut_us = all[cut].time_us;
+            let found = |rows: &mut Vec<Row>, borders_us: &[i64]| {
+                let search = Search::of_excerpts(rows).counted_by(Source::meter("KWH"));
+                search.periods_with_bearing(query(borders_us[0], borders_us[borders_us.len() - 1], 1), borders_us).unwrap()
+            };
+            let (_, bearing) = found(&mut all, &[cut_us, HOURS * HOUR_US]);
+            let borders_us = Vec::from_iter((200..cut as i64).map(|hour| hour * HOUR_US));
+            let [before, after] = [&mut earlier, &mut all].map(|rows| found(rows, &borders_us).0.points);
+            let use_in = |point: &Point| point.increase.unwrap_or(0.0);
+            for (before, after) in before.iter().zip(&after).filter(|(one, other)| use_in(one) != use_in(other)) {
+                prop_assert!(bearing.open_from_us.is_some_and(|it| it < after.until_us), "{before:?} {after:?}");
+                prop_assert!(bearing.revised_us.as_ref().is_some_and(|it| *it.start() < after.until_us));
+            }
+        }
+
+        #[test]
         fn consumption_depends_neither_on_the_queried_span_nor_on_how_it_is_divided(
             fault in 0..7_u8,
             begin in 240..300_i64,
