@@ -50,6 +50,8 @@ pub struct Follower {
     settled_us: fnv::FnvHashMap<DeviceIndex, i64>,
     /// For an hourly formula: the counters for which each subject's next hour was last seen to wait.
     awaited: fnv::FnvHashMap<DeviceIndex, Vec<(DeviceIndex, AttributeNumber)>>,
+    /// For each subject and one of its inputs, the last reading whose revision of earlier use has been taken up.
+    revised_until_us: fnv::FnvHashMap<(DeviceIndex, DeviceIndex), i64>,
     /// The subjects on which a schedule acts, although it would not trust all their inputs.
     distrusted: BTreeSet<DeviceIndex>,
     /// For a released total: up to when each subject's summaries are kept, if that is later than `kept_before_us`.
@@ -104,6 +106,7 @@ impl Follower {
             common: CommonTotals::default(),
             settled_us: fnv::FnvHashMap::default(),
             awaited: fnv::FnvHashMap::default(),
+            revised_until_us: fnv::FnvHashMap::default(),
             distrusted: BTreeSet::new(),
             kept_until_us: BTreeMap::new(),
             kept_before_us,
@@ -194,8 +197,9 @@ impl Follower {
     /// Keeps the jobs of a request that has failed. Their twins are read again, since it may have been applied.
     pub fn on_unsent(&mut self, results: &[(Job, Option<Sample>)]) {
         for (job, _) in results {
-            self.due.remove(&job.subject);
+            let later = self.due.remove(&job.subject);
             self.postpone(job);
+            later.into_iter().for_each(|later| self.make_due(job.subject, later.change));
             self.evaluation.directory.device(job.subject).address.into_iter().for_each(|address| self.outdate(address));
         }
     }

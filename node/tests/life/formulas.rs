@@ -61,6 +61,19 @@ impl Scene {
         self.town.client().twin_history(request).await.unwrap()
     }
 
+    /// The rounded results that an export of the zone has.
+    async fn history_since(&self, attribute: &str, begin: Timestamp) -> Vec<f64> {
+        let request = GetTwinHistoryRequest {
+            name: DeviceName::in_full(ZONE),
+            attribute: attribute.to_owned(),
+            begin_time: Some(time::to_message(begin)),
+            raw: true,
+            ..GetTwinHistoryRequest::default()
+        };
+        let points = self.town.client().twin_history(request).await.unwrap().points;
+        points.iter().map(|point| point.mean.round()).collect()
+    }
+
     /// The use in each of the first three hours, and in all together.
     async fn uses(&self, device: &str, attribute: &str) -> Vec<f64> {
         let hours = self.history(device, attribute, &[0, 1, 2, 3]).await.points;
@@ -229,6 +242,8 @@ async fn a_counter_that_catches_up_changes_the_results_at_a_target_throughout_it
             let value = Some(reading::Value::Number(true_value(hours_ago)));
             gateway.report(vec![Reading { alias: 0, attribute, observed_us, value }]).await.unwrap();
             sleep(SETTLING).await;
+            let exported = scene.history_since("light", time_ago(200)).await;
+            scene.expect(rounded_light, &exported).await;
         }
         scene.expect(rounded_light, &[5.0; 200]).await;
         scene

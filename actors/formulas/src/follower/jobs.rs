@@ -3,6 +3,7 @@
 use std::ops::Range;
 
 use kvarter_actors::message::{self, HistoryChangeCause};
+use kvarter_conventions::counter::NEIGHBOUR_DISTANCE_MAX_US;
 use kvarter_conventions::time::{DAY_US, EARLIEST_US, HOUR_US, MINUTE_US, to_micros};
 
 use super::changes::Change;
@@ -58,7 +59,7 @@ impl Follower {
     /// Puts the result of `job` into `outbox`, unless its twin has it. `past` has the results of the job's span, and
     /// `revised` is what history has said of their inputs.
     pub fn complete(&mut self, job: &Job, past: &[Sample], revised: &RevisedUse, now_us: i64, outbox: &mut Outbox) {
-        let revision = self.revision(job, revised);
+        let revision = self.take_revision(job, revised);
         let evaluation = &self.evaluation;
         let formula = evaluation.formula();
         let stored = evaluation.directory.device(job.subject).value(formula.attribute.number);
@@ -155,6 +156,10 @@ impl Follower {
             if let Some(stored) = stored.filter(|_| !change.is_whole()) {
                 span.start = span.start.min(change.times.first_us.max(stored.time_us));
             }
+            // History says only of the readings within the span whether they have revised earlier use.
+            let new_from_us = change.cause.is_none().then_some(change.times.first_us);
+            let unseen_us = self.settled_us.get(&subject).copied().into_iter().chain(new_from_us).min();
+            span.start = span.start.min(unseen_us.unwrap_or(i64::MAX).max(newest_us - NEIGHBOUR_DISTANCE_MAX_US));
         }
         if let Some(from_us) = episodes_from_us(stored, change, now_us).filter(|_| formula.is_alarm()) {
             span.start = span.start.min(from_us);

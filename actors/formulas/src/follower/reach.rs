@@ -61,15 +61,25 @@ impl Follower {
     }
 
     /// The change of the results before those of `job`, if its new readings have revised the use at their times.
-    pub(super) fn revision(&self, job: &Job, revised: &RevisedUse) -> Option<Change> {
+    pub(super) fn take_revision(&mut self, job: &Job, revised: &RevisedUse) -> Option<Change> {
         if revised.is_empty() {
             return None;
         }
         let new_from_us = self.settled_us(job.subject).unwrap_or(i64::MAX).min(job.change.times.first_us);
-        let spans = self.evaluation.inputs(job.subject).into_iter().filter_map(|(device, _)| revised.get(&device));
-        let spans = spans.filter(|span| span.first_us < new_from_us && new_from_us < span.last_us);
-        let times = spans.copied().reduce(TimeSpan::joined)?;
-        Some(Change { times, cause: Some(HistoryChangeCause::Revised), is_imported: false, ..Change::NONE })
+        let mut times = TimeSpan::NONE;
+        for (device, _) in self.evaluation.inputs(job.subject) {
+            if let Some(span) = revised.get(&device).filter(|it| it.first_us < new_from_us && new_from_us < it.last_us)
+                && self.revised_until_us.insert((job.subject, device), span.last_us) < Some(span.last_us)
+            {
+                times = times.joined(*span);
+            }
+        }
+        (!times.is_empty()).then_some(Change {
+            times,
+            cause: Some(HistoryChangeCause::Revised),
+            is_imported: false,
+            ..Change::NONE
+        })
     }
 
     pub(super) fn with_reach(&self, device: DeviceIndex, change: Change, counters: &ChangedCounters) -> Change {

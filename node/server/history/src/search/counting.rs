@@ -110,12 +110,14 @@ impl<'a> Search<'a> {
 
 #[cfg(test)]
 mod tests {
+    use std::ops::RangeInclusive;
+
     use kvarter_conventions::counter::Mark;
     use proptest::prelude::*;
     use proptest::test_runner::RngSeed;
 
     use super::*;
-    use crate::{Point, SegmentStore, Series, Value};
+    use crate::{Bearing, Point, SegmentStore, Series, Value};
 
     const HOURS: i64 = 20 * 24;
 
@@ -163,6 +165,17 @@ mod tests {
         points.iter().filter_map(|point| point.increase).sum()
     }
 
+    /// The use in each of the `hours` and whether it is a standstill, as the `rows` up to the hour `last` show them.
+    fn by_hour(rows: &[Row], last: i64, hours: Range<i64>) -> (Vec<(f64, bool)>, Bearing) {
+        let mut rows = Vec::from_iter(rows.iter().filter(|row| row.time_us <= last * HOUR_US).cloned());
+        let search = Search::of_excerpts(&mut rows).counted_by(Source::meter("KWH"));
+        let borders_us = Vec::from_iter((hours.start..=hours.end).map(|hour| hour * HOUR_US));
+        let query = query(hours.start * HOUR_US, hours.end * HOUR_US, 1);
+        let (found, bearing) = search.periods_with_bearing(query, &borders_us).unwrap();
+        let uses = found.points.iter().map(|it| (it.increase.unwrap_or(0.0), it.marks.contains(&Mark::Still)));
+        (uses.collect(), bearing)
+    }
+
     #[test]
     fn reading_one_day_before_the_span_is_enough_unless_the_meter_has_a_fault() {
         let borders_us = [24 * HOUR_US, 48 * HOUR_US];
@@ -189,85 +202,79 @@ mod tests {
     }
 
     proptest! {
-           #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(28) })]
+        #![proptest_config(ProptestConfig { rng_seed: RngSeed::Fixed(1), ..ProptestConfig::with_cases(28) })]
 
-           #[test]
-           fn moving_a_device_to_a_new_name_changes_no_summary(
-               fault in 0..7_u8,
-               begin in 240..300_i64,
-               hours in 1..100_i64,
-               moved in 230..330_usize,
-               from in 220..340_i64,
-           ) {
-               let mut rows = cabinet(fault, begin, hours);
-               let borders_us = [from, from + 5, from + 24].map(|hour| hour * HOUR_US + 1);
-               for aggregation in [Aggregation::Counter, Aggregation::Mean, Aggregation::Balance] {
-                   let query = Query { aggregation, ..query(borders_us[0], borders_us[2], 1) };
-                   let mut joined = Vec::new();
-                   // Split the rows as renaming the device does, with one reading stored under both names.
-                   for mut of_name in [rows[moved..].to_vec(), rows[..=moved].to_vec()] {
-                       let search = Search::of_excerpts(&mut of_name);
-                       joined.extend(search.excerpt(search.needed_span(query).unwrap()).unwrap().events);
-                   }
-                   let summary = |rows: &mut Vec<Row>| {
-                       let search = Search::of_excerpts(rows).counted_by(Source::meter("KWH"));
-                       search.summarize_periods(query, &borders_us).unwrap()
-                   };
-                   prop_assert_eq!(summary(&mut joined), summary(&mut rows));
-               }
-           }
+        #[test]
+        fn moving_a_device_to_a_new_name_changes_no_summary(
+            fault in 0..7_u8,
+            begin in 240..300_i64,
+            hours in 1..100_i64,
+            moved in 230..330_usize,
+            from in 220..340_i64,
+        ) {
+            let mut rows = cabinet(fault, begin, hours);
+            let borders_us = [from, from + 5, from + 24].map(|hour| hour * HOUR_US + 1);
+            for aggregation in [Aggregation::Counter, Aggregation::Mean, Aggregation::Balance] {
+                let query = Query { aggregation, ..query(borders_us[0], borders_us[2], 1) };
+                let mut joined = Vec::new();
+                // Split the rows as renaming the device does, with one reading stored under both names.
+                for mut of_name in [rows[moved..].to_vec(), rows[..=moved].to_vec()] {
+                    let search = Search::of_excerpts(&mut of_name);
+                    joined.extend(search.excerpt(search.needed_span(query).unwrap()).unwrap().events);
+                }
+                let summary = |rows: &mut Vec<Row>| {
+                    let search = Search::of_excerpts(rows).counted_by(Source::meter("KWH"));
+                    search.summarize_periods(query, &borders_us).unwrap()
+                };
+                prop_assert_eq!(summary(&mut joined), summary(&mut rows));
+            }
+        }
 
-           #[test]
-           fn later_readings_change_earlier_use_only_where_the_bearing_says_so(
-               fault in 0..7_u8,
-               begin in 240..300_i64,
-               hours in 1..100_i64,
-               cut in 230..400_usize,
-           ) {
-               // For a week after a meter has turned to daily renewals, the hours of its use depend on the queried span.
-            let mut all = cabinet(fault, if fault == 3 { 0 } else { begin }, hours);
-               let mut earlier = all[..cut].to_vec();
-               let cut_us = all[cut].time_us;
-               let found = |rows: &mut Vec<Row>, borders_us: &[i64]| {
-                   let search = Search::of_excerpts(rows).counted_by(Source::meter("KWH"));
-                   search.periods_with_bearing(query(borders_us[0], borders_us[borders_us.len() - 1], 1), borders_us).unwrap()
-               };
-               let (_, bearing) = found(&mut all, &[cut_us, HOURS * HOUR_US]);
-               let borders_us = Vec::from_iter((200..cut as i64).map(|hour| hour * HOUR_US));
-               let [before, after] = [&mut earlier, &mut all].map(|rows| found(rows, &borders_us).0.points);
-               let use_in = |point: &Point| point.increase.unwrap_or(0.0);
-               for (before, after) in before.iter().zip(&after).filter(|(one, other)| use_in(one) != use_in(other)) {
-                   prop_assert!(bearing.open_from_us.is_some_and(|it| it < after.until_us), "{before:?} {after:?}");
-                   let revised_from_us = bearing.revised_us.as_ref().map(|it| *it.start());
-    prop_assert!(revised_from_us.is_some_and(|it| it < after.until_us), "{bearing:?} {before:?} {after:?}");
-               }
-           }
+        #[test]
+        fn a_reading_changes_earlier_use_only_where_its_bearing_says_so(
+            fault in 0..7_u8,
+            begin in 240..300_i64,
+            hours in 1..100_i64,
+        ) {
+            // For a week after a meter has turned to daily renewals, the hours of its use depend on the queried span.
+            let rows = cabinet(fault, if fault == 3 { 0 } else { begin }, hours);
+            for hour in [begin, begin + 30, begin + hours].into_iter().flat_map(|first| first..first + 8) {
+                let (_, bearing) = by_hour(&rows, hour, hour - 1..hour);
+                let [before, after] = [hour - 1, hour].map(|last| by_hour(&rows, last, 200..hour - 1).0);
+                let changed = before.iter().zip(&after).position(|(before, after)| before != after);
+                if let Some(changed_us) = changed.map(|index| (200 + index as i64) * HOUR_US) {
+                    let is_revised = |it: &RangeInclusive<i64>| it.contains(&changed_us) && *it.end() == hour * HOUR_US;
+                    prop_assert!(bearing.open_from_us.is_some_and(|it| it <= changed_us), "{hour}: {bearing:?}");
+                    prop_assert!(bearing.revised_us.as_ref().is_some_and(is_revised), "{hour}: {bearing:?}");
+                }
+            }
+        }
 
-           #[test]
-           fn consumption_depends_neither_on_the_queried_span_nor_on_how_it_is_divided(
-               fault in 0..7_u8,
-               begin in 240..300_i64,
-               hours in 1..100_i64,
-               offset in -2..3_i64,
-               points_max in 1..100_usize,
-           ) {
-               let dir = tempfile::tempdir().unwrap();
-               let store = SegmentStore::open(dir.path()).unwrap();
-               let series = Series { device: "a/cabinet", attribute: "energyConsumed" };
-               let rows = cabinet(fault, begin, hours);
-               let search = Search::new(&store, rows, series, &|| false).counted_by(Source::meter("KWH"));
-               let borders_us = [0, begin + offset, begin + hours + offset, HOURS].map(|hour| hour * HOUR_US);
-               let all = search.summarize_periods(query(0, HOURS * HOUR_US, 1), &borders_us).unwrap().points;
-               for (point, span) in all.iter().zip(borders_us.windows(2)) {
-                   let alone = search.summarize_periods(query(span[0], span[1], 1), span).unwrap().points;
-                   prop_assert!((total(&alone) - point.increase.unwrap_or(0.0)).abs() < 1e-6, "{alone:?} {point:?}");
-                   prop_assert_eq!(&alone[0].marks, &point.marks);
-               }
-               let parts = search.summarize(query(0, HOURS * HOUR_US, points_max)).unwrap().points;
-               prop_assert!((total(&parts) - total(&all)).abs() < 1e-6);
-               let is_complete = all.iter().flat_map(|point| &point.marks).copied().all(Mark::is_complete);
-               let missing = (20.0 * 98.0 - total(&all)).round();
-               prop_assert!(missing == 0.0 || missing == 7.0 && !is_complete, "{all:?}");
-           }
-       }
+        #[test]
+        fn consumption_depends_neither_on_the_queried_span_nor_on_how_it_is_divided(
+            fault in 0..7_u8,
+            begin in 240..300_i64,
+            hours in 1..100_i64,
+            offset in -2..3_i64,
+            points_max in 1..100_usize,
+        ) {
+            let dir = tempfile::tempdir().unwrap();
+            let store = SegmentStore::open(dir.path()).unwrap();
+            let series = Series { device: "a/cabinet", attribute: "energyConsumed" };
+            let rows = cabinet(fault, begin, hours);
+            let search = Search::new(&store, rows, series, &|| false).counted_by(Source::meter("KWH"));
+            let borders_us = [0, begin + offset, begin + hours + offset, HOURS].map(|hour| hour * HOUR_US);
+            let all = search.summarize_periods(query(0, HOURS * HOUR_US, 1), &borders_us).unwrap().points;
+            for (point, span) in all.iter().zip(borders_us.windows(2)) {
+                let alone = search.summarize_periods(query(span[0], span[1], 1), span).unwrap().points;
+                prop_assert!((total(&alone) - point.increase.unwrap_or(0.0)).abs() < 1e-6, "{alone:?} {point:?}");
+                prop_assert_eq!(&alone[0].marks, &point.marks);
+            }
+            let parts = search.summarize(query(0, HOURS * HOUR_US, points_max)).unwrap().points;
+            prop_assert!((total(&parts) - total(&all)).abs() < 1e-6);
+            let is_complete = all.iter().flat_map(|point| &point.marks).copied().all(Mark::is_complete);
+            let missing = (20.0 * 98.0 - total(&all)).round();
+            prop_assert!(missing == 0.0 || missing == 7.0 && !is_complete, "{all:?}");
+        }
+    }
 }

@@ -8,6 +8,7 @@ use kvarter_conventions::ErasedSpans;
 use kvarter_conventions::counter::{Counter, LOOKAHEAD, Mark, Source, Step};
 use kvarter_conventions::time::DAY_US;
 
+use super::bearing::BearingFinder;
 use super::{Bearing, Point, Query};
 use crate::row::{Event, Role, Row};
 
@@ -29,7 +30,7 @@ pub(crate) struct Tally<'a> {
     /// The count of the last reading, if that has stated use.
     stated_count: Option<f64>,
     erased: &'a ErasedSpans,
-    bearing: Bearing,
+    bearing: BearingFinder,
 }
 
 /// Statistics about how a counter has changed up to the end of the queried span. They show whether older readings are
@@ -90,7 +91,7 @@ impl<'a> Tally<'a> {
             estimates_us: Vec::new(),
             stated_count: None,
             erased: ErasedSpans::NONE,
-            bearing: Bearing::default(),
+            bearing: BearingFinder::default(),
         }
     }
 
@@ -111,7 +112,6 @@ impl<'a> Tally<'a> {
                 if row.is_estimated() {
                     self.note_estimate(row);
                 }
-                let open_us = self.counter.settled_until_us().zip(self.counter.read_until_us());
                 let steps = match row.value.number() {
                     Some(count) if self.follows_erasure(row) => self.counter.push_after_gap(row.time_us, count),
                     // An import has let its counts lead up to this one, although the time between them had use too.
@@ -121,12 +121,7 @@ impl<'a> Tally<'a> {
                     _ => count(&mut self.counter, row),
                 };
                 self.stated_count = row.stated.and(row.value.number());
-                if row.time_us < self.query.from_us {
-                    self.bearing.open_from_us = self.counter.settled_until_us();
-                } else if let Some((settled_us, read_us)) = open_us {
-                    self.bearing.add(settled_us..=read_us, row.time_us, &steps);
-                }
-                self.bearing.read_until_us = Some(row.time_us);
+                self.bearing.add(row, &self.counter, &steps, self.query.from_us);
                 steps.into_iter().for_each(|step| self.add(step));
             }
             Event::Retired => self.end_counter(),
@@ -141,7 +136,7 @@ impl<'a> Tally<'a> {
     }
 
     pub(crate) fn into_bearing(self) -> Bearing {
-        self.bearing
+        self.bearing.found
     }
 
     /// Whether the counter has risen before the queried span. Suspicious changes that await confirmation by further
