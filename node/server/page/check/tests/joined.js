@@ -12,7 +12,7 @@ export async function joinedPage() {
   const directory = await mkdtemp(join(tmpdir(), "kvarter-web-"));
   await cp(WEB, directory, { recursive: true, filter: (path) => !path.endsWith(".js") });
   const tests = await Promise.all([process.argv[1], join(import.meta.dirname, "page.js")].map((file) => readFile(file, "utf8")));
-  const imported = tests.join().matchAll(/import\("\/([^"]+)"\)/g).map(([, path]) => path);
+  const imported = Array.from(tests.join().matchAll(/import\("\/([^"]+)"\)/g), ([, path]) => path);
   await build({
     absWorkingDir: WEB,
     entryPoints: [...new Set(["app.js", "style.css", ...imported])],
