@@ -45,13 +45,13 @@ fn a_changed_path_selects_the_checks_that_it_can_affect() {
 fn each_step_of_the_gate_is_run_or_listed_as_left_out() {
     let gate = std::fs::read_to_string(script("run")).unwrap();
     let changed = std::fs::read_to_string(script("changed")).unwrap();
-    let steps = gate.lines().filter_map(|line| match line.split(' ').collect::<Vec<_>>()[..] {
+    let steps = gate.lines().filter_map(|line| match line.trim().split(' ').collect::<Vec<_>>()[..] {
         ["step" | "start", name, ..] | ["start_after", _, name, ..] => Some(name),
         _ => None,
     });
-    // These only prepare other steps.
-    let preparations = ["tools", "simulators-installed", "build-and-lints", "other-targets-built", "fuzzers-built"];
-    let checks: Vec<_> = steps.filter(|name| !preparations.contains(name)).collect();
+    // These only prepare other steps, or are parts of what `.ci/changed` calls `further-tests`.
+    let others = ["tools", "build-and-lints", "other-targets-built", "cluster-tests", "browser-tests"];
+    let checks: Vec<_> = steps.filter(|name| !others.contains(name)).collect();
     assert!(checks.len() > 10, "only these steps were found: {checks:?}");
     for name in checks {
         let is_known = ["check", "check_if_affected"].iter().any(|call| changed.contains(&format!("\n{call} {name} ")));
