@@ -151,11 +151,11 @@ test("when a connector is killed, a held device says that its values are the las
 
 test("only the attribute that is overridden on site has a warning", async () => {
   const page = await openPage(browser, cluster, "/", { problems });
-  const warned = await page.evaluate(async (path) => {
-    const { isAttributeOverridden, plantFault } = await import(path);
+  const warned = await page.evaluate(async () => {
+    const { isAttributeOverridden, plantFault } = /** @type {any} */ (await import("/fieldbus.js"));
     const texts = { plantStatus: "overridden", plantError: "any wording for temperature", plantOverrides: "mode,temperatureSetpoint" };
     const reported = Object.entries(texts).map(([attribute, text]) => ({ attribute, value: { text }, observeTime: "2026-01-01T00:00:00Z" }));
     return ["temperatureSetpoint", "mode", "temperature"].filter((name) => isAttributeOverridden({ reported }, { name }) || plantFault({ reported }));
-  }, "/fieldbus.js");
+  });
   assert.deepEqual(warned, ["temperatureSetpoint", "mode"]);
 });
