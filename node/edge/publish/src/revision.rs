@@ -305,5 +305,6 @@ fn use_of(point: &HistoryPoint) -> Option<Json> {
         "end": time_of(point).to_string(),
         "amount": json_number(stated.amount),
         "estimated": point.estimated,
+        "uncertain": point.uncertain,
     }))
 }

@@ -45,9 +45,18 @@ fn a_revision_has_the_values_and_the_use_of_its_span() {
         "kind": "waste_container", "attribute": "fillingLevel",
         "begin": "1970-01-01T00:00:10Z", "end": "1970-01-01T00:00:21Z",
         "values": [{ "time": "1970-01-01T00:00:20Z", "value": 7, "quality": "uncertain" }],
-        "use": [{ "begin": "1970-01-01T00:00:10Z", "end": "1970-01-01T00:00:20Z", "amount": 2.5, "estimated": true }],
+        "use": [{
+            "begin": "1970-01-01T00:00:10Z", "end": "1970-01-01T00:00:20Z", "amount": 2.5,
+            "estimated": true, "uncertain": false,
+        }],
     });
     assert_eq!(messages(change(10, 21, Use), true, vec![answer]), [expected]);
+}
+
+#[test]
+fn an_incomplete_sum_is_uncertain_use() {
+    let answer = TwinHistory { points: vec![HistoryPoint { uncertain: true, ..point(20) }], ..TwinHistory::default() };
+    assert_eq!(messages(change(10, 21, Use), true, vec![answer])[0]["use"][0]["uncertain"], true);
 }
 
 #[test]
