@@ -21,9 +21,6 @@ use crate::time::{DAY_US, SECOND_US};
 /// A change is compared with the rises of this long a time up to the last one. It always includes a weekend.
 pub const MEMORY_US: i64 = 8 * DAY_US;
 
-/// A count can also alter the verdict on the changes of this long a time before it.
-pub const HINDSIGHT_US: i64 = DAY_US;
-
 /// History connects no readings that are further apart. It is long enough for a meter that reports monthly.
 pub const NEIGHBOUR_DISTANCE_MAX_US: i64 = 35 * DAY_US;
 

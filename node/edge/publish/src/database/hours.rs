@@ -28,7 +28,7 @@ use crate::source::CLOCK_MARGIN;
 /// History looks this far for the reading before and after an hour.
 const NEIGHBOUR_MAX: SignedDuration = SignedDuration::from_micros(counter::NEIGHBOUR_DISTANCE_MAX_US);
 /// A count bears on whether the changes of the day before it and of the next days were use.
-const COUNTER_BEFORE: SignedDuration = SignedDuration::from_micros(counter::HINDSIGHT_US);
+const COUNTER_BEFORE: SignedDuration = SignedDuration::from_hours(24);
 const COUNTER_AFTER: SignedDuration = SignedDuration::from_micros(counter::MEMORY_US);
 /// One call covers at most 100,000 hours.
 const AGE_MAX: SignedDuration = SignedDuration::from_hours(99_000);
