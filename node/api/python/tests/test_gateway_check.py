@@ -16,7 +16,7 @@ from cluster import KVARTER, ROOT
 
 CHAOS = str(Path(KVARTER).with_name("kvarter-chaos"))
 FLAWED = [sys.executable, str(Path(__file__).with_name("flawed_gateway.py"))]
-RUST = os.environ.get("KVARTER_RUST_GATEWAY", str(Path(KVARTER).parent / "examples/pumps"))
+RUST = str(Path(KVARTER).parent / "examples/pumps")
 SOUND = {
     "rust": ["--certificate", "--", RUST],
     "python": ["--certificate", "--", sys.executable, str(ROOT / "node/api/python/examples/two_pumps.py")],
