@@ -1,5 +1,5 @@
-//! Tells how far the readings of a counter bear on its use at other times. Whoever keeps a copy of that use needs this to
-//! know what has changed. Pure.
+//! Finds the times whose use depends on some readings of a counter. Formulas announce the results at those times as
+//! changed. Pure.
 
 use std::ops::RangeInclusive;
 
